@@ -2,9 +2,9 @@ package wal
 
 import "slices"
 
-// A file that segments will keep is only allocated, not filled with zeros, which would write each byte twice after all. But
-// syncing blocks that were never written takes twice as long for a small round. So when the load turns to small rounds, the
-// log rolls to another file early. Under a light load such a file is filled nevertheless; see SpareFile.FillOptional.
+// Under a heavy load, a file that segments will keep is only allocated, since zeros would write each byte twice after all
+// (SpareFile.FillOptional). But syncing blocks that were never written takes twice as long for a small round. So when the
+// load turns to small rounds, the log rolls to another file early.
 
 // writtenOnce reports whether the next file will probably be kept, and get few small rounds.
 func (l *Log) writtenOnce() bool {

@@ -2,6 +2,7 @@ package actortest
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"testing/cryptotest"
@@ -30,16 +31,17 @@ type steadyLoad struct {
 const steadyPartitions = 48
 
 func newSteadyLoad(t *testing.T, batchBytes, bytesPerSecond int) *steadyLoad {
-	return newSteadyLoadWith(t, wal.Options{}, batchBytes, bytesPerSecond)
+	return newSteadyLoadWith(t, wal.Options{}, nil, batchBytes, bytesPerSecond)
 }
 
-func newSteadyLoadWith(t *testing.T, log wal.Options, batchBytes, bytesPerSecond int) *steadyLoad {
+func newSteadyLoadWith(t *testing.T, log wal.Options, settings map[string]string, batchBytes, bytesPerSecond int) *steadyLoad {
 	cryptotest.SetGlobalRandom(t, 1)
 	c := NewCluster(1, 1)
 	c.Brief, c.Net.MaxDelay = true, 300*time.Microsecond
 	c.Knobs.WAL, c.Knobs.SegmentMillis = log, "3600000"
 	c.Knobs.FlushBytes, c.Knobs.KeepBytes = 0, 0
 	c.Nodes[0].Settings.Kafka["node.memory.bytes"] = fmt.Sprint(1 << 30)
+	maps.Copy(c.Nodes[0].Settings.Kafka, settings)
 	c.Nodes[0].rotten = true // skips the checks of power cuts, which read the whole disk
 	c.Nodes[0].Start()
 	c.RunFor(time.Second)

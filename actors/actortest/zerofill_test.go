@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest/suite"
+	"chronik/protocol/config"
 	"chronik/wal"
 	"chronik/wal/vfs"
 )
@@ -23,6 +24,7 @@ func TestKeptFilesAreZeroFilledUnderLightLoad(t *testing.T) {
 		maxBytes         float64 // per byte produced
 	}{
 		"light":  {64 << 10, 10_000_000, false, 1.8, 2.3},
+		"off":    {64 << 10, 10_000_000, false, 0, 1.3},
 		"small":  {16 << 10, 2_000_000, true, 1.3, 2.3},
 		"medium": {64 << 10, 22_000_000, true, 1.8, 2.3},
 		"heavy":  {256 << 10, 50_000_000, false, 0, 1.2},
@@ -33,7 +35,11 @@ func TestKeptFilesAreZeroFilledUnderLightLoad(t *testing.T) {
 				suite.Require(t, suite.Extended)
 			}
 			const fileSize = 4 << 20
-			l := newSteadyLoadWith(t, wal.Options{FileSize: fileSize}, c.batchBytes, c.rate)
+			settings := map[string]string{}
+			if name == "off" {
+				settings[config.ZeroFillBelow] = "0"
+			}
+			l := newSteadyLoadWith(t, wal.Options{FileSize: fileSize}, settings, c.batchBytes, c.rate)
 			perFile := time.Second * fileSize / time.Duration(c.rate)
 			l.RunFor(max(2*perFile, time.Second)) // past the first files, and until the rate is known
 			l.Nodes[0].UseVolume(vfs.GP3)

@@ -200,7 +200,7 @@ func (r *Replica) configure(overrides map[string]string) {
 
 // Receive implements actor.Actor.
 func (r *Replica) Receive(ctx actor.Context) {
-	r.prefetch(ctx.Message())
+	r.warmCPUCache(ctx.Message())
 	oldest := r.oldestTransaction()
 	r.receive(ctx)
 	r.advanceFeatures(ctx)

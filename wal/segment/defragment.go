@@ -20,8 +20,10 @@ const (
 	leastGain = 8
 	// groupsPerPlan spaces the searches of a larger node, so that they take no larger share of its time.
 	groupsPerPlan = 4000
-	// defragmentPatience is how long a busy node waits for a window to fill, and any node before it retries a failed one.
-	defragmentPatience = time.Hour
+	// windowTimeout is how long a busy node waits for a window to fill.
+	windowTimeout = time.Hour
+	// retryWindow is the pause before a failed window is tried again.
+	retryWindow = time.Hour
 )
 
 // DefragmentPolicy holds the decisions of the caller of Defragment.
@@ -130,7 +132,7 @@ func (s *Segments) drainWindow(now time.Duration, step int64) error {
 		return s.deleteKept(slices.DeleteFunc(d.files, func(gen uint64) bool { return files.find(gen) == nil }), false)
 	}
 	for _, gen := range d.files {
-		f.failed[gen] = now + defragmentPatience
+		f.failed[gen] = now + retryWindow
 	}
 	if errors.Is(err, syscall.ENOSPC) {
 		return nil
@@ -211,7 +213,7 @@ func (s *Segments) planDefragmentation(now time.Duration, policy DefragmentPolic
 		for from > 0 && due[from-1] && to-from < full {
 			from--
 		}
-		if worthDraining(all[from:to]) && (to-from == full || policy.Idle || ages[from] >= defragmentPatience) {
+		if worthDraining(all[from:to]) && (to-from == full || policy.Idle || ages[from] >= windowTimeout) {
 			s.beginDefragmentation(files[from:to])
 			return
 		}

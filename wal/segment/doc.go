@@ -62,9 +62,9 @@
 //
 // 12. Only files in the log's ring get new references, and a segment's references never go back to an older file.
 //
-//  13. Apart from the cache, every reader gets a segment's bytes from
-//     groupFiles.batches, and verifies them against the index. So a wrong or
-//     lost reference is damage that is found, and a repair writes the batch to the .log file and erases the reference.
+//  13. Apart from the cache, every reader gets a segment's bytes from groupFiles.batches, and verifies them against the
+//     index. So a wrong or lost reference is damage that is found, and a repair writes the batch to the .log file and
+//     erases the reference.
 //
 //  14. The dead bytes in kept files are bounded by a fixed amount plus a share of all segments' bytes (collect.go), and
 //     no file keeps deleted records for long (purge.go, erase.go).

@@ -231,7 +231,7 @@ func (d *drain) copyBatches(p *partition, seg *SegmentInfo, own vfs.File, i int6
 		case len(d.buf) == 0:
 			pos = r.pos
 		}
-		if k, member := slices.BinarySearch(d.files, r.file); !member { // the files in between are gone
+		if k, member := slices.BinarySearch(d.files, r.file); !member { // skip to the next file of this drain
 			i = max(i, refs.search(func(r *ref) bool { return r.file >= d.files[k] })-1)
 			continue
 		}

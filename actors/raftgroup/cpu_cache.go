@@ -1,7 +1,7 @@
 package raftgroup
 
-// Prefetch loads the state for a proposal or a finished write into the CPU's caches. The result means nothing.
-func (g *Group) Prefetch() (sum int) {
+// WarmCPUCache loads the state for a proposal or a finished write into the CPU's caches. The result means nothing.
+func (g *Group) WarmCPUCache() (sum int) {
 	sum = int(g.c.Incarnation) + int(g.members.until) + len(g.lazy.followers) + g.idleTicks
 	if cap(g.proposed) > 0 {
 		sum += len(g.proposed[:1][0])
@@ -15,5 +15,5 @@ func (g *Group) Prefetch() (sum int) {
 			sum += int(m.GetTo()+m.GetIndex()) + len(m.Context)
 		}
 	}
-	return sum + g.rn.Prefetch()
+	return sum + g.rn.WarmCPUCache()
 }

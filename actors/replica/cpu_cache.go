@@ -2,14 +2,14 @@ package replica
 
 import "chronik/actors/message"
 
-// prefetch reads the state that an append or its acknowledgement is about to use. With many partitions, that state has
+// warmCPUCache reads the state that an append or its acknowledgement is about to use. With many partitions, that state has
 // left the CPU's caches since the last batch. Cache misses overlap if the reads are close together, whereas the handlers
 // would wait for each in turn.
 //
 // Go has no prefetch instruction. The result means nothing, and only keeps the compiler from removing the reads.
 //
 //go:noinline
-func (r *Replica) prefetch(m any) (sum int) {
+func (r *Replica) warmCPUCache(m any) (sum int) {
 	appending, _ := m.(*message.AppendBatch)
 	if _, done := m.(*message.WriteDone); appending == nil && !done {
 		return 0
@@ -28,17 +28,17 @@ func (r *Replica) prefetch(m any) (sum int) {
 		sum += int(h.kept)
 	}
 	for _, list := range [...][]*pendingAppend{r.appends.waiters, r.appends.queue} {
-		if cap(list) > 0 && list[:1][0] != nil {
-			sum += int(list[:1][0].acks)
+		if len(list) > 0 && list[0] != nil {
+			sum += int(list[0].acks)
 		}
 	}
 	if appending != nil {
-		sum += l.end.prefetch(appending)
+		sum += l.end.warmCPUCache(appending)
 	}
-	return sum + r.g.Prefetch()
+	return sum + r.g.WarmCPUCache()
 }
 
-func (s *state) prefetch(m *message.AppendBatch) (sum int) {
+func (s *state) warmCPUCache(m *message.AppendBatch) (sum int) {
 	if n := len(s.Epochs); n > 0 {
 		sum = int(s.Epochs[n-1].Start)
 	}
