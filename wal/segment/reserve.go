@@ -20,7 +20,7 @@ const (
 
 // manifestBound returns an upper bound on the size of a state's manifest, in bytes.
 func (st *SegmentState) manifestBound() int64 {
-	return maxSummaryBytes + int64(256+16*len(st.resume.open)+len(st.Name)+len(st.Checkpoint)+(128+24*maxSpans)*len(st.Segments))
+	return st.summaryBound() + int64(256+16*len(st.resume.open)+len(st.Name)+len(st.Checkpoint)+(128+24*maxSpans)*len(st.Segments))
 }
 
 // needReserve enlarges the wanted reserve for a manifest that may have to be written on a full disk.

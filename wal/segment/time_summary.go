@@ -100,6 +100,16 @@ func (s *Segments) storeSummaries(st *SegmentState) {
 	}
 }
 
+// summaryBound returns an upper bound on the size of a manifest's summaries, in bytes.
+func (st *SegmentState) summaryBound() (bytes int64) {
+	for i := range st.Segments {
+		if blocks := st.Segments[i].Rows / blockRows; blocks > 0 {
+			bytes += (3 + blocks) * binary.MaxVarintLen64
+		}
+	}
+	return min(bytes, maxSummaryBytes)
+}
+
 // appendSummaries encodes the summaries of as many of the newest segments as fit.
 func appendSummaries(b []byte, segs []SegmentInfo) []byte {
 	limit := len(b) + maxSummaryBytes
