@@ -15,10 +15,10 @@ tasks:
     cmds: [CGO_ENABLED=0 go build -trimpath -pgo cmd/chronik-server/cluster.pgo -o bin/chronik-server ./cmd/chronik-server]
 
   pgo:
-    desc: renews cmd/chronik-server/cluster.pgo, the CPU profile that guides the compiler (two minutes)
+    desc: renews cmd/chronik-server/cluster.pgo, the CPU profile that guides the compiler (three minutes)
     cmds:
       - rm -rf .cache/pgo
-      - CHRONIK_BENCH_ROWS=keyed-rate,cluster CHRONIK_BENCH_SIDES=chronik CHRONIK_BENCH_ROUNDS=1 CHRONIK_BENCH_SECONDS=12 CHRONIK_BENCH_PROFILES=$PWD/.cache/pgo
+      - CHRONIK_BENCH_ROWS=keyed-rate,cluster,small-batches CHRONIK_BENCH_SIDES=chronik CHRONIK_BENCH_ROUNDS=1 CHRONIK_BENCH_SECONDS=12 CHRONIK_BENCH_PROFILES=$PWD/.cache/pgo
         CHRONIK_SUITE=benchmark go test -tags e2e -count=1 -run '^TestBench$' -v ./cmd/internal/e2e/bench
       - go tool pprof -proto -symbolize=none -output cmd/chronik-server/cluster.pgo .cache/pgo/*.pprof
 

@@ -2,7 +2,11 @@
 
 package bench
 
-import "fmt"
+import (
+	"fmt"
+
+	"chronik/cmd/internal/e2e"
+)
 
 const keyedRecords = "client --keys 100000 --record 1024 --consumers 1"
 
@@ -47,7 +51,10 @@ func keyedRateRow() experiment {
 		// One miss may be a stall of the disk.
 		for w.rate = 1250; misses < 2; w.rate += min(w.rate, 10_000) {
 			mode, args := w.arguments(w.rate)
-			f := r.load(mode, benchTopic, append(args, "--warm-up", "2s", "--duration", fmt.Sprintf("%ds", r.seconds(4)))...)
+			var f e2e.Figures
+			r.profile(fmt.Sprint(w.rate), 4, func() {
+				f = r.load(mode, benchTopic, append(args, "--warm-up", "2s", "--duration", fmt.Sprintf("%ds", r.seconds(4)))...)
+			})
 			misses++
 			if f.P99 < maxP99 && w.keptUp(f) == nil {
 				highest, misses = w.rate, 0

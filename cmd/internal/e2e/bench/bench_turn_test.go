@@ -87,10 +87,15 @@ func (r *turnRun) startWarm() {
 	}
 }
 
-// warmUp lets new nodes prepare their first log files. The data stays: deleting it would leave files to recycle.
+// warmUp lets new nodes prepare their first log files, and a single one fill its fetch cache. The data stays:
+// deleting it would leave files to recycle.
 func (r *turnRun) warmUp() {
 	r.create("warm-up", 16, nil)
-	r.fill("warm-up", 64<<10, r.run.bytes(0.3))
+	gb := 0.3
+	if len(r.nodes) == 1 {
+		gb = 1.2
+	}
+	r.fill("warm-up", 64<<10, r.run.bytes(gb))
 	r.awaitIdle()
 }
 
