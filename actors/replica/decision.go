@@ -40,6 +40,6 @@ func endedAt(h *batch.Header, m batch.Marker) kafka.Timestamp {
 // last marker is assumed to be as recent as that of any expired producer.
 func (s *state) recall(h *batch.Header) {
 	if s.Forgotten != 0 && h.Transactional() && s.Producers[h.ProducerID] == nil {
-		put(&s.Producers, h.ProducerID, &producer{Ended: s.Forgotten})
+		s.Producers.store(h.ProducerID, &producer{Ended: s.Forgotten})
 	}
 }

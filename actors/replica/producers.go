@@ -55,10 +55,31 @@ func (ps producers) clone() producers {
 	if len(ps) == 0 { // as in most partitions
 		return nil
 	}
+	if len(ps) <= maxWithPrivate {
+		ps.shareAll()
+	}
+	return maps.Clone(ps)
+}
+
+// maxWithPrivate is the size beyond which a map has no private producers, so that a clone need not visit them.
+const maxWithPrivate = 256
+
+// store adds or replaces a producer. A state's map grows only here.
+func (ps *producers) store(id kafka.ProducerID, p *producer) {
+	before := len(*ps)
+	put(ps, id, p)
+	switch {
+	case before > maxWithPrivate:
+		p.share()
+	case len(*ps) > maxWithPrivate:
+		ps.shareAll()
+	}
+}
+
+func (ps producers) shareAll() {
 	for _, p := range ps {
 		p.share()
 	}
-	return maps.Clone(ps)
 }
 
 // share makes a producer immutable. It does not write to one that is shared already, which other actors may be reading.
@@ -68,7 +89,7 @@ func (p *producer) share() {
 	}
 }
 
-// mutable returns the private state of a producer, which it copies or adds if necessary.
+// mutable returns a producer that the caller may change, which it copies or adds if necessary.
 func (ps *producers) mutable(id kafka.ProducerID) *producer {
 	known := (*ps)[id]
 	if known != nil && known.private {
@@ -80,7 +101,7 @@ func (ps *producers) mutable(id kafka.ProducerID) *producer {
 		p.Batches = slices.Clone(known.Batches)
 	}
 	p.private = true
-	put(ps, id, p)
+	ps.store(id, p)
 	return p
 }
 

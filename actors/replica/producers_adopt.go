@@ -73,7 +73,7 @@ func (ps *producers) set(changed producers) {
 		if len(p.Batches) == 0 && !p.transactional() {
 			delete(*ps, id)
 		} else {
-			put(ps, id, p)
+			ps.store(id, p)
 		}
 	}
 }

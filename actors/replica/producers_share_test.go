@@ -19,6 +19,12 @@ func appendBatches(ps producers, from kafka.Offset) producers {
 func TestSharedProducersNeverChange(t *testing.T) {
 	for name, share := range map[string]func(producers) producers{
 		"clone": producers.clone,
+		"clone of a grown map": func(ps producers) producers {
+			for id := range kafka.ProducerID(maxWithPrivate) {
+				ps.mutable(2 + id)
+			}
+			return ps.clone()
+		},
 		"shareWith": func(ps producers) producers {
 			other := appendBatches(nil, 0)
 			other.shareWith(ps)
