@@ -50,6 +50,10 @@ func (r *Replica) ReadReady(token uint64, index wal.Index) {
 		return
 	}
 	delete(r.barriers.asked, token)
+	// Raft answers a sole voter at once, even with the outdated commit index that a restart has recovered.
+	if !r.confirmed && r.log.soleVoter() {
+		index = max(index, r.log.last())
+	}
 	r.barriers.waiting = append(r.barriers.waiting, confirmedRead{to, index})
 	r.barriers.pass(r.g.Context(), r.g.Applied())
 }
