@@ -7,7 +7,7 @@ import (
 )
 
 func TestKindsAreNamedAndDocumented(t *testing.T) {
-	manual, err := os.ReadFile("../cmd/chronik-server/docs/metrics.md")
+	manual, err := os.ReadFile("../cmd/chronik-server/docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -302,7 +302,7 @@ func adminTable() string {
 		case admincall.ListTables.Name:
 			needs = "Describe on Topic, for each that is listed"
 		case admincall.PreviewDeletion.Name:
-			needs = "[those of the change](deletion.md#who-may-preview)"
+			needs = "[those of the change](../internals/deletion.md#who-may-preview)"
 		}
 		table += fmt.Sprintf("| %s | %s | %s | %s | %s |\n", row.name, needs, row.event, limit,
 			protocol.Name(int16(row.via.Key)))

@@ -21,7 +21,7 @@ import (
 	"chronik/protocol/quota"
 )
 
-var updateRules = flag.Bool("update-rules", false, "write the table of docs/permissions.md")
+var updateRules = flag.Bool("update-rules", false, "write the table of docs/reference/permissions.md")
 
 // TestEveryAPIHasARule: a new API is served to everybody only if it is also added to the list here.
 func TestEveryAPIHasARule(t *testing.T) {
@@ -39,7 +39,7 @@ func TestEveryAPIHasARule(t *testing.T) {
 
 func TestManualHasTheRules(t *testing.T) {
 	t.Parallel()
-	const page = "../../cmd/chronik-server/docs/permissions.md"
+	const page = "../../cmd/chronik-server/docs/reference/permissions.md"
 	const begin = "<!-- written by go test ./actors/api -run TestManualHasTheRules -update-rules -->\n"
 	table := begin + "| API | Permissions | Notes |\n|---|---|---|\n"
 	for _, key := range Keys() {

@@ -22,10 +22,10 @@ import (
 	"chronik/protocol/config"
 )
 
-var update = flag.Bool("update", false, "rewrite the generated part of docs/commands.md")
+var update = flag.Bool("update", false, "rewrite the generated part of docs/reference/commands.md")
 
 func TestCommandReference(t *testing.T) {
-	const name = "docs/commands.md"
+	const name = "docs/reference/commands.md"
 	const marker = "<!-- generated: go test ./cmd/chronik-server -run TestCommandReference -update -->\n"
 	page, err := os.ReadFile(name)
 	if err != nil {

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"embed"
 	"io"
+	"io/fs"
+	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,7 +14,7 @@ import (
 	"chronik/cmd/chronik-server/internal/term"
 )
 
-//go:embed docs/*.md
+//go:embed docs/*.md docs/*/*.md
 var manual embed.FS
 
 // testHints matches the lines of a page that are only for its tests and generators.
@@ -25,13 +28,19 @@ var mergedPages = map[string]string{
 	"retries":          "dead-letters",
 }
 
-func manualTopics() (names []string) {
-	files, _ := manual.ReadDir("docs") // embedded
-	for _, f := range files {
-		names = append(names, strings.TrimSuffix(f.Name(), ".md"))
+// manualFiles maps each topic to its file. A topic is the file's name without the folder and the extension.
+func manualFiles() map[string]string {
+	files := map[string]string{}
+	for _, pattern := range []string{"docs/*.md", "docs/*/*.md"} {
+		matches, _ := fs.Glob(manual, pattern) // the patterns are valid
+		for _, file := range matches {
+			files[strings.TrimSuffix(path.Base(file), ".md")] = file
+		}
 	}
-	return names
+	return files
 }
+
+func manualTopics() []string { return slices.Sorted(maps.Keys(manualFiles())) }
 
 // manualIndex is the end of --help.
 func manualIndex() string {
@@ -44,14 +53,15 @@ func asksForPage(args []string) bool {
 	return len(args) > 2 && (args[1] == "help" || args[1] == "h") && !known(args[2]) && !strings.HasPrefix(args[2], "-")
 }
 
-// printPage prints a page of the manual. It also takes the file name, which is how pages link to each other.
+// printPage prints a page of the manual. It also takes a path, which is how pages link to each other.
 func printPage(out io.Writer, topic string) error {
 	name, _, _ := strings.Cut(strings.ToLower(topic), ".md")
-	name = cmp.Or(mergedPages[name], name)
-	if !slices.Contains(manualTopics(), name) {
+	name = path.Base(name)
+	file, found := manualFiles()[cmp.Or(mergedPages[name], name)]
+	if !found {
 		return term.Usage("unknown help topic %q; available: %s", topic, strings.Join(manualTopics(), ", "))
 	}
-	page, err := manual.ReadFile("docs/" + name + ".md")
+	page, err := manual.ReadFile(file)
 	if err == nil {
 		_, err = out.Write(testHints.ReplaceAll(page, nil))
 	}

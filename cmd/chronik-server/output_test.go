@@ -15,7 +15,7 @@ import (
 
 // TestManualNamesEveryJSONField makes renaming a field of the stable output a visible change.
 func TestManualNamesEveryJSONField(t *testing.T) {
-	page, err := os.ReadFile("docs/commands.md")
+	page, err := os.ReadFile("docs/reference/commands.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -78,7 +78,7 @@ var jsonDirs = []string{".", "../../actors/faults", "../../actors/httpserver", "
 
 // declaredNames returns the names that a healthy node does not all show. The table of metrics is generated.
 func declaredNames(t *testing.T) []string {
-	names := slices.Concat(matchesIn(t, "docs/metrics.md", "(?m)^\\| `(chronik_\\w+)", "metric $1"),
+	names := slices.Concat(matchesIn(t, "docs/reference/metrics.md", "(?m)^\\| `(chronik_\\w+)", "metric $1"),
 		matchesIn(t, "deploy/monitoring/alerts.yml", `alert: (\w+)`, "alert $1"))
 	for _, dir := range jsonDirs {
 		err := filepath.WalkDir(dir, func(file string, _ fs.DirEntry, err error) error {

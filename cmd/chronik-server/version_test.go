@@ -27,8 +27,8 @@ func TestVersionsAgree(t *testing.T) {
 		{"deploy/helm/Chart.yaml", `(?m)^version: (.*)`},
 		{"deploy/helm/Chart.yaml", `(?m)^appVersion: (.*)`},
 		{"Dockerfile", `image\.version="(.*)"`},
-		{"docs/deployment.md", `-t chronik-server:(\S+)`},
-		{"docs/kubernetes.md", `image\.tag=(\S+)`},
+		{"docs/guides/deployment.md", `-t chronik-server:(\S+)`},
+		{"docs/guides/kubernetes.md", `image\.tag=(\S+)`},
 	} {
 		if got := slices.Compact(matchesIn(t, x.file, x.pattern, "$1")); !slices.Equal(got, []string{version.Number}) {
 			t.Errorf("%s has the version %q, want %s", x.file, got, version.Number)

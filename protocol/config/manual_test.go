@@ -13,7 +13,7 @@ import (
 var updateManual = flag.Bool("update", false, "rewrite the tables of "+manualPage)
 
 const (
-	manualPage = "../../cmd/chronik-server/docs/configuration.md"
+	manualPage = "../../cmd/chronik-server/docs/reference/configuration.md"
 	manualMark = "<!-- The rest of this page is generated: go test ./protocol/config -run Manual -update -->\n"
 )
 

@@ -1,6 +1,6 @@
 # Stand-ins for the machines of production.md, with their apt and systemd. Machine N has the address 127.0.0.N, and its files
 # are below machine-N.
-docs=$CHECKOUT/cmd/chronik-server/docs
+docs=$CHECKOUT/cmd/chronik-server/docs/guides
 package=$CHECKOUT/cmd/chronik-server/deploy/deb
 printf '127.0.0.%s chronik-%s\n' 1 1 2 2 3 3 >hosts
 echo '127.0.0.1 localhost' >>hosts
@@ -22,7 +22,7 @@ follow() {
 }
 
 # follow_link TEXT follows the link with that text in production.md.
-follow_link() { follow "$(sed -n "s/.*\[$1\](\([^)]*\)).*/\1/p" "$docs/production.md")"; }
+follow_link() { follow "$(sed -n "s/.*\[$1\](\([^)]*\)).*/\1/p" "$docs/guides/production.md")"; }
 
 # configure FILE installs the machine's version of a server.properties.
 configure() {

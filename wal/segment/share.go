@@ -24,7 +24,7 @@ func (s *Segments) roomy() bool {
 // place decides which batches of an append stay where the log has them, and claims their files. It returns the
 // entries with a location for exactly these, and how many batches have to be written.
 //
-// Large batches stay and small ones are copied; see "Where a batch lives" in cmd/chronik-server/docs/design.md.
+// Large batches stay and small ones are copied; see "Where a batch lives" in cmd/chronik-server/docs/internals/design.md.
 // Small batches also stay if there are too few of them for an efficient write: a flush to a partition's own files costs
 // some fifteen disk requests whatever its size. And no file is claimed for a small part of it.
 func (s *Segments) place(a *SegmentAppend, st *SegmentState, roomy bool) (placed []SegmentEntry, written int) {

@@ -30,7 +30,7 @@ func TestOpen(t *testing.T) {
 }
 
 func TestManualHasTheItemsThatNeedAName(t *testing.T) {
-	page, err := os.ReadFile("../../../cmd/chronik-server/docs/link-reference.md")
+	page, err := os.ReadFile("../../../cmd/chronik-server/docs/reference/link-reference.md")
 	if err != nil {
 		t.Fatal(err)
 	}

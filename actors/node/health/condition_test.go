@@ -33,7 +33,7 @@ func TestConditionsAreCountedAndReportedInPart(t *testing.T) {
 }
 
 func TestManualListsTheKinds(t *testing.T) {
-	const page, mark = "../../../cmd/chronik-server/docs/conditions.md", "-update -->\n"
+	const page, mark = "../../../cmd/chronik-server/docs/reference/conditions.md", "-update -->\n"
 	have, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)

@@ -7,7 +7,7 @@ import (
 	"chronik/actors/node/health/remedy"
 )
 
-// The thresholds of the measured kinds. docs/commands.md lists them.
+// The thresholds of the measured kinds. docs/reference/commands.md lists them.
 const (
 	slowSync, verySlowSync = 50 * time.Millisecond, 500 * time.Millisecond
 	// LowDisk and veryLowDisk are shares of the disk that are free.

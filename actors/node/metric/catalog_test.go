@@ -14,7 +14,7 @@ import (
 var update = flag.Bool("update", false, "rewrite the tables in the manual")
 
 const (
-	manual = "../../../cmd/chronik-server/docs/metrics.md"
+	manual = "../../../cmd/chronik-server/docs/reference/metrics.md"
 	marker = "<!-- The rest of this page is generated: go test ./actors/node/metric -update -->\n"
 )
 

@@ -17,7 +17,7 @@ import (
 	"chronik/actors/node/health/remedy"
 )
 
-// Thresholds of the checks. docs/commands.md lists them.
+// Thresholds of the checks. docs/reference/commands.md lists them.
 const (
 	soonFull          = time.Hour
 	enoughDescriptors = 4096

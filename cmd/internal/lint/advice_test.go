@@ -74,7 +74,7 @@ var runbooks = []struct{ page, section string }{
 func TestRunbooksUseTheRemedies(t *testing.T) {
 	hidden := regexp.MustCompile(`(?s)<!--.*?-->`)
 	for _, book := range runbooks {
-		text := hidden.ReplaceAllString(readAll(t, "cmd/chronik-server/docs/"+book.page), "")
+		text := hidden.ReplaceAllString(readAll(t, "cmd/chronik-server/docs/*/"+book.page), "")
 		if book.section != "" {
 			_, rest, found := strings.Cut(text, "## "+book.section+"\n")
 			if !found {

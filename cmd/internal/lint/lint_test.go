@@ -96,7 +96,7 @@ func TestTaskfile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pages, _ := filepath.Glob(filepath.Join("..", "..", "chronik-server", "docs", "*.md"))
+	pages, _ := filepath.Glob(filepath.Join("..", "..", "chronik-server", "docs", "*", "*.md"))
 	for _, page := range pages {
 		text, err := os.ReadFile(page)
 		if err != nil {

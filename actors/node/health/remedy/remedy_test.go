@@ -56,7 +56,7 @@ func TestRowsAreComplete(t *testing.T) {
 }
 
 func TestManualListsTheRemedies(t *testing.T) {
-	const page, mark = "../../../../cmd/chronik-server/docs/remedies.md", "-update -->\n"
+	const page, mark = "../../../../cmd/chronik-server/docs/reference/remedies.md", "-update -->\n"
 	have, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)

@@ -20,7 +20,9 @@ contents:
   - {src: completions/chronik-server.bash, dst: /usr/share/bash-completion/completions/chronik-server}
   - {src: completions/chronik-server.zsh, dst: /usr/share/zsh/vendor-completions/_chronik-server}
   - {src: completions/chronik-server.fish, dst: /usr/share/fish/vendor_completions.d/chronik-server.fish}
-  - {src: cmd/chronik-server/docs/, dst: /usr/share/doc/chronik/}
+  - {src: cmd/chronik-server/docs/, dst: /usr/share/doc/chronik, type: tree}
+  # server.properties names this path. A change of that file would stop upgrades at a prompt of dpkg.
+  - {src: reference/configuration.md, dst: /usr/share/doc/chronik/configuration.md, type: symlink}
   - {src: LICENSE, dst: /usr/share/doc/chronik/copyright}
   - {src: uPlot.LICENSE, dst: /usr/share/doc/chronik/uPlot.LICENSE}
 scripts:

@@ -238,7 +238,7 @@ func (e experiment) report(t *testing.T, all samples, publish bool) string {
 		}
 	}
 	if publish {
-		file := e2e.ManualPage("benchmarks.md")
+		file := e2e.ManualPage("internals/benchmarks.md")
 		before, _, after := cutSection(t, e2e.ReadText(t, file), e.name)
 		if err := os.WriteFile(file, []byte(before+e.section(results, measuredSetup(t))+after), 0o644); err != nil {
 			t.Fatal(err)
@@ -378,7 +378,7 @@ const notMeasured = "Not measured with the current method.\n"
 func TestBenchPage(t *testing.T) {
 	suite.Require(t, suite.Quick)
 	t.Parallel()
-	page := e2e.ReadText(t, e2e.ManualPage("benchmarks.md"))
+	page := e2e.ReadText(t, e2e.ManualPage("internals/benchmarks.md"))
 	for _, name := range []string{"backup", "registry", "restore", "security"} {
 		if before, section, after := cutSection(t, page, name); section == "" || before+section+after != page {
 			t.Errorf("%s: the section is empty, or its parts are not the page", name)

@@ -150,7 +150,7 @@ func notedFigures(t *testing.T) (text string, missed []string) {
 // machines on which other things run.
 func TestFigures(t *testing.T) {
 	suite.Require(t, suite.Benchmark)
-	page := e2e.ManualPage("benchmarks.md")
+	page := e2e.ManualPage("internals/benchmarks.md")
 	b, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)

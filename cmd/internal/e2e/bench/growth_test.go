@@ -69,7 +69,7 @@ func (g *growthNode) cost(f func() error) float64 {
 }
 
 // TestBenchGrowth measures what each kind of thing that clients create costs, at a usual number and at ten times
-// that. It prints the table of docs/benchmarks.md.
+// that. It prints the table of docs/internals/benchmarks.md.
 func TestBenchGrowth(t *testing.T) {
 	suite.Require(t, suite.Benchmark)
 	rows := []string{"| Kind | Number | CPU s to create | Resident MiB | Counted MiB | CPU s to restart |"}

@@ -137,7 +137,7 @@ func TestComposeSecret(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
 	e2e.Needs(t, "docker-compose", "openssl")
-	_, guide, _ := strings.Cut(e2e.ReadText(t, deployFile("../docs/deployment.md")), "cd cmd/chronik-server/deploy\n")
+	_, guide, _ := strings.Cut(e2e.ReadText(t, deployFile("../docs/guides/deployment.md")), "cd cmd/chronik-server/deploy\n")
 	guide, _, _ = strings.Cut(guide, "docker compose")
 	outputOf(t, "env", "-u", "CHRONIK_CLUSTER_SECRET", "bash", "-ec", `cd "$0"; cp "$1" .
 		bash -ec "$2"

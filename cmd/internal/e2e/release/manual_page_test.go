@@ -20,11 +20,11 @@ import (
 // manualPages returns the paths of the README and of all pages.
 func manualPages(t testing.TB) []string {
 	t.Helper()
-	pages, err := filepath.Glob(e2e.ManualPage("*.md"))
+	pages, err := filepath.Glob(e2e.ManualPage("*/*.md"))
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("the manual has no pages: %v", err)
 	}
-	return append([]string{filepath.Join(e2e.Root(), "README.md")}, pages...)
+	return append([]string{filepath.Join(e2e.Root(), "README.md"), e2e.ManualPage("index.md"), e2e.ManualPage("changelog.md")}, pages...)
 }
 
 // pageStep is a piece of shell that a page contributes to its test.
@@ -152,7 +152,7 @@ func TestManualLinks(t *testing.T) {
 	}
 	link := regexp.MustCompile(`\]\(([^):#]*)(?:#([^)]+))?\)`)
 	for i, page := range pages {
-		name := filepath.Base(page)
+		name := strings.TrimPrefix(page, e2e.ManualPage("")+"/")
 		if i > 0 && name != "index.md" && !strings.Contains(index, "]("+name+")") {
 			t.Errorf("index.md lacks %s", name)
 		}
@@ -179,12 +179,12 @@ func TestManualLinks(t *testing.T) {
 func TestQuotedFigures(t *testing.T) {
 	suite.Require(t, suite.Quick)
 	sections := map[string]string{}
-	for _, section := range strings.Split(e2e.ReadText(t, e2e.ManualPage("benchmarks.md")), "\n#")[1:] {
+	for _, section := range strings.Split(e2e.ReadText(t, e2e.ManualPage("internals/benchmarks.md")), "\n#")[1:] {
 		sections[anchors("#" + section)[0]] = section
 	}
 	quote := regexp.MustCompile(`\[([^\]]*)\]\([\w/-]*benchmarks\.md#([\w-]+)\)( \|.*)?`)
 	number := regexp.MustCompile(` \d+(\.\d+)?\b`)
-	for _, page := range []string{manualPages(t)[0], e2e.ManualPage("performance.md")} {
+	for _, page := range []string{manualPages(t)[0], e2e.ManualPage("reference/performance.md")} {
 		quotes := quote.FindAllStringSubmatch(e2e.ReadText(t, page), -1)
 		if len(quotes) == 0 {
 			t.Errorf("%s quotes no figure", filepath.Base(page))

@@ -69,7 +69,7 @@ func TestRelease(t *testing.T) {
 			"usr/share/bash-completion/completions/chronik-server":    "complete -o",
 			"usr/share/zsh/vendor-completions/_chronik-server":        "#compdef chronik-server",
 			"usr/share/fish/vendor_completions.d/chronik-server.fish": "complete -c chronik-server",
-			"usr/share/doc/chronik/deployment.md":                     "# Deployment",
+			"usr/share/doc/chronik/guides/deployment.md":              "# Deployment",
 		} {
 			if !strings.Contains(e2e.ReadText(t, filepath.Join(dir, file)), want) {
 				t.Errorf("%s lacks %q", file, want)

@@ -134,7 +134,7 @@ func TestAPITable(t *testing.T) {
 		fmt.Fprintf(&table, "| %d | %s | %d-%d |\n", key, row.Key.Name(), row.Min, row.Max)
 	}
 	const begin, end = "<!-- the APIs: written by CHRONIK_README=1 go test -tags e2e -run TestAPITable ./cmd/internal/e2e/wire -->\n", "<!-- end of the APIs -->\n"
-	name := e2e.ManualPage("apis.md")
+	name := e2e.ManualPage("reference/apis.md")
 	b, err := os.ReadFile(name)
 	if err != nil {
 		t.Fatal(err)
