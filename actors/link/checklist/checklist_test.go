@@ -29,15 +29,21 @@ func TestOpen(t *testing.T) {
 	}
 }
 
-func TestManualHasTheItemsThatNeedAName(t *testing.T) {
+func TestManualListsEveryKindUnderItsNeed(t *testing.T) {
 	page, err := os.ReadFile("../../../cmd/chronik-server/docs/reference/link-reference.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+	_, section, _ := strings.Cut(string(page), "### The checklist\n")
+	section, _, _ = strings.Cut(section, "\n#")
 	for _, k := range Kinds {
+		// A paragraph names the need, and the list after it has the kinds.
+		_, rest, _ := strings.Cut(section, "`"+string(k.Needs)+"`")
+		_, list, _ := strings.Cut(rest, "\n\n")
+		list, _, _ = strings.Cut(list, "\n\n")
 		name := "`" + strings.TrimSuffix(k.Name+":"+k.Subject, ":") + "`"
-		if k.Needs == Name && !strings.Contains(string(page), name) {
-			t.Errorf("the manual lacks %s", k.Name)
+		if !strings.Contains(list, name) {
+			t.Errorf("link-reference.md does not list %s among the items that need %q", name, k.Needs)
 		}
 	}
 }
