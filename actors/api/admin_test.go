@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,7 +17,6 @@ import (
 	"chronik/actors/access/gate"
 	"chronik/actors/api/admincall"
 	"chronik/actors/message"
-	"chronik/protocol"
 	"chronik/protocol/acl"
 	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
@@ -279,41 +277,4 @@ func TestRepeatedResetsAreAuditedWithOffsets(t *testing.T) {
 		resets[1].Detail != "topic=t partition=0 offset=1" || resets[maxResets].Detail != "topic=t partition=0 offset=99" {
 		t.Errorf("%+v", log.events)
 	}
-}
-
-// adminTable returns the manual's section on admin calls.
-func adminTable() string {
-	table := "\n## What each admin call needs\n\nChronik's commands and console use [admin calls](apis.md#admin-calls) " +
-		"for what Kafka's API cannot ask. Create on the\ncluster stands in for Create on a topic.\n\n" +
-		"| Call | Permissions | Audit action | Largest request | Carried by |\n|---|---|---|---|---|\n"
-	for _, row := range adminRows {
-		limit := "empty"
-		if row.limit > 0 {
-			limit = fmt.Sprint(row.limit>>10, " KiB")
-		}
-		needs := permissionList(row.needs)
-		switch row.name {
-		case admincall.OwnAccess.Name:
-			needs = "none; Describe and DescribeConfigs on a group to see its dead-letter topic"
-		case admincall.TopicUsage.Name:
-			needs = "Describe on Topic, for each that is reported"
-		case admincall.SchemaRegistry.Name:
-			needs = "[those of its route](#schema-registry)"
-		case admincall.ListTables.Name:
-			needs = "Describe on Topic, for each that is listed"
-		case admincall.PreviewDeletion.Name:
-			needs = "[those of the change](../internals/deletion.md#who-may-preview)"
-		}
-		table += fmt.Sprintf("| %s | %s | %s | %s | %s |\n", row.name, needs, row.event, limit,
-			protocol.Name(int16(row.via.Key)))
-	}
-	return table
-}
-
-func permissionList(needs []gate.Permission) string {
-	var texts []string
-	for _, p := range needs {
-		texts = append(texts, p.String())
-	}
-	return cmp.Or(strings.Join(texts, ", "), "none")
 }

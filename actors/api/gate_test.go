@@ -41,12 +41,7 @@ func TestManualHasTheRules(t *testing.T) {
 	t.Parallel()
 	const page = "../../cmd/chronik-server/docs/reference/permissions.md"
 	const begin = "<!-- written by go test ./actors/api -run TestManualHasTheRules -update-rules -->\n"
-	table := begin + "| API | Permissions | Notes |\n|---|---|---|\n"
-	for _, key := range Keys() {
-		r := registry[key].access
-		table += fmt.Sprintf("| %s | %s | %s |\n", protocol.Name(key), permissionList(r.needs), r.note)
-	}
-	table += adminTable()
+	table := begin + apiTable() + adminTable()
 	b, err := os.ReadFile(page)
 	before, _, found := strings.Cut(string(b), begin)
 	switch {

@@ -48,6 +48,26 @@ func TestCommandReference(t *testing.T) {
 	}
 }
 
+func TestReferenceNamesEveryOption(t *testing.T) {
+	page := commands().Reference()
+	commands().Walk(func(path string, c *command.Command) {
+		if c.Subcommands != nil || c.NodeHelp != nil {
+			return
+		}
+		_, rest, found := strings.Cut(page, "# `"+strings.TrimSpace(path+" "+c.Args)+"`\n")
+		if !found {
+			t.Errorf("%s has no section", path)
+		}
+		section, _, _ := strings.Cut(rest, "\n#")
+		for _, o := range c.Options {
+			name := "--" + o.Flag.Names()[0]
+			if !strings.Contains(section, name+"`") && !strings.Contains(section, name+" ") {
+				t.Errorf("the section of %s lacks %s", path, name)
+			}
+		}
+	})
+}
+
 // runLine runs a command line on a tree, and returns its standard output.
 // Its callers must not be parallel tests, since package cli has global flags.
 func runLine(tree *command.Command, line string, more ...string) (string, error) {

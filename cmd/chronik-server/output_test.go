@@ -2,7 +2,10 @@ package main
 
 import (
 	"bytes"
+	"errors"
+	"io/fs"
 	"os"
+	"path"
 	"reflect"
 	"regexp"
 	"slices"
@@ -68,10 +71,14 @@ func TestPagesHideTheirTests(t *testing.T) {
 }
 
 func TestReleasedPagesStillPrint(t *testing.T) {
-	const released = `apis authorization autopilot changelog cli cluster-links commands conditions configuration console
-		contributing dead-letters deletion deployment disaster-recovery guarantees inprocess kubernetes limits listeners
-		metrics moving-from-kafka object-store operations partial-failures performance placement quotas recovery remedies
-		schema-formats schemas security tiered-storage upgrades`
+	const released = `
+		apis authorization autopilot benchmarks changelog cli cluster-file cluster-file-reference cluster-links
+		code-map commands concepts conditions configuration console contributing dead-letters delay-reference
+		delayed-topics deletion deployment design disaster-recovery getting-started glossary guarantee-tests
+		guarantees index inprocess kubernetes limits link-reference listeners metrics moving-from-kafka object-store
+		object-store-reference operations operations-reference partial-failures performance permissions placement
+		production quotas recovery remedies rest-proxy retries schema-formats schema-reference schemas security
+		security-reference table-reference tables teams tiered-storage topic-rules troubleshooting upgrades`
 	for _, topic := range strings.Fields(released) {
 		var page strings.Builder
 		if err := printPage(&page, topic); err != nil || page.Len() == 0 {
@@ -81,4 +88,25 @@ func TestReleasedPagesStillPrint(t *testing.T) {
 			t.Errorf("mergedPages hides the page %s", topic)
 		}
 	}
+	t.Run("a link as the topic", func(t *testing.T) {
+		const link = "../reference/limits.md#groups"
+		var byLink, byName strings.Builder
+		err := errors.Join(printPage(&byLink, link), printPage(&byName, "limits"))
+		if err != nil || byLink.String() != byName.String() || !asksForPage([]string{"chronik-server", "help", link}) {
+			t.Errorf("help %s does not print the limits: %v", link, err)
+		}
+	})
+	t.Run("names are unique across folders", func(t *testing.T) {
+		files := manualFiles()
+		err := fs.WalkDir(manual, "docs", func(file string, _ fs.DirEntry, err error) error {
+			topic, isPage := strings.CutSuffix(path.Base(file), ".md")
+			if isPage && files[topic] != file {
+				t.Errorf("%s hides %s; rename one of them", files[topic], file)
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	})
 }

@@ -37,7 +37,16 @@ func TestManualIsCurrent(t *testing.T) {
 type page struct{ text []string }
 
 func (p *page) table(title, intro string, columns ...string) {
-	p.text = append(p.text, "\n## "+title+"\n\n"+intro+"\n\n")
+	p.section("## "+title, intro)
+	p.header(columns...)
+}
+
+func (p *page) section(heading, intro string) {
+	p.text = append(p.text, "\n"+heading+"\n\n"+intro+"\n")
+}
+
+func (p *page) header(columns ...string) {
+	p.text = append(p.text, "\n")
 	p.row(columns...)
 	p.text = append(p.text, strings.Repeat("|---", len(columns))+"|\n")
 }
@@ -56,15 +65,6 @@ func code(words ...string) string {
 	return "`" + strings.ReplaceAll(strings.Join(words, "`, `"), "|", `\|`) + "`"
 }
 
-func defaultOf(r *row) string {
-	if r.def == neverText || r.def == unlimitedRate || r.def == "2147483647" {
-		return "unlimited"
-	}
-	return code(r.def)
-}
-
-const scopeColumn = "[Scope](#when-nodes-differ)"
-
 func (s scope) manual() string {
 	if s.controller {
 		return s.name + " ‡"
@@ -72,42 +72,156 @@ func (s scope) manual() string {
 	return s.name
 }
 
-func manualTables() string {
-	var p page
-	p.table("Options", "Options marked with † come after the command `raft-cluster`.",
-		"Option", "Variable", "Default", scopeColumn, "Meaning")
+// named returns a config's name with its default, as a line of a properties file has them.
+func named(r *row) string {
+	switch r.def {
+	case "":
+		return code(r.name)
+	case neverText, unlimitedRate, "2147483647":
+		return code(r.name) + " (unlimited)"
+	}
+	return code(r.name + "=" + r.def)
+}
+
+// notes says whether a broker config is dynamic, and names its scope unless that is the usual one.
+func notes(r *row, usual scope) string {
+	var texts []string
+	if update := [...]string{"", "dynamic per broker", "dynamic"}[r.update]; update != "" {
+		texts = append(texts, update)
+	}
+	if r.scope.manual() != usual.manual() {
+		texts = append(texts, r.scope.manual())
+	}
+	if texts == nil {
+		return ""
+	}
+	return " *(" + strings.Join(texts, "; ") + ")*"
+}
+
+func (p *page) options() {
+	p.table("Options", "Options marked with † come after the command `raft-cluster`. The scope is *node* unless noted.",
+		"Option and variable", "Meaning")
 	for _, o := range Options {
 		name := code(strings.TrimSpace("--" + o.Name + " " + o.Value))
 		if o.Raft {
 			name += " †"
 		}
-		p.row(name, code(o.Env), plain(o.Default), o.scope.name, plain(o.Doc))
-	}
-	p.table("Broker configs", "`cluster config set` changes the dynamic ones at run time, for one broker or for the "+
-		"cluster.\nThe defaults of topic configs are in the next table.", "Config", "Default", "Dynamic", scopeColumn, "Meaning")
-	for _, r := range brokerRows {
-		if r.means == "" && (r.honoured() || isIdentity(&r)) {
-			p.row(code(r.name), defaultOf(&r), [...]string{"", "broker", "cluster"}[r.update], r.scope.manual(), plain(r.doc))
+		meaning := plain(o.Doc)
+		if o.Default != "" {
+			meaning += " (default: " + plain(o.Default) + ")"
 		}
+		if o.scope.name != perNode.name {
+			meaning += " *(" + o.scope.name + ")*"
+		}
+		p.row(name+", "+code(o.Env), meaning)
 	}
-	p.table("Topic configs", "A topic without its own value uses the broker config.",
-		"Config", "Default", "Broker config", scopeColumn, "Meaning")
-	for _, r := range slices.Concat(topicRows, ownTopicRows) {
-		if r.honoured() {
-			var s scope
-			if names := synonymsOf(r.name); len(names) > 0 {
-				s = findBroker(names[0]).scope
+}
+
+// manualSubjects are the sections of the broker configs. A config belongs to the one with its longest prefix.
+var manualSubjects = []struct {
+	title    string
+	usual    scope
+	prefixes string
+}{
+	{"Node", perNode, "broker. config. controller. log.dir metrics. node. process. telemetry."},
+	{"Listeners and requests", perNode, "advertised. connections. controller.quota. fetch. host. inter. listener max. " +
+		"port queued. quota. security. socket."},
+	{"Topics and schemas", clusterOnly, "auto.create. default. delete num. schema. topic."},
+	{"Storage", perNode, "log."},
+	{"Replication and autopilot", compared, "auto.leader. autopilot. cordoned. follower. leader. replica."},
+	{"Groups and offsets", compared, "errors. group. offset share."},
+	{"Producers and transactions", highest, "producer. transaction"},
+	{"Tiered storage and backups", perNode, "backup. object. remote."},
+	{"Iceberg catalogs", compared, "iceberg."},
+	{"TLS", perNode, "ssl."},
+	{"Authentication", perNode, "cluster.secure. connection.failed. connections.max.reauth. delegation. sasl."},
+	{"Authorization and audit", perNode, "allow. audit. authorizer. super."},
+}
+
+// manualSubject returns the section of a broker config, which is the first if no prefix matches.
+func manualSubject(name string) string {
+	title, longest := manualSubjects[0].title, 0
+	for _, s := range manualSubjects {
+		for prefix := range strings.FieldsSeq(s.prefixes) {
+			if strings.HasPrefix(name, prefix) && len(prefix) > longest {
+				title, longest = s.title, len(prefix)
 			}
-			p.row(code(r.name), defaultOf(&r), code(synonymsOf(r.name)...), s.manual(), plain(r.doc))
 		}
 	}
-	p.table("Group configs", "Set with `group config set`.", "Config", "Default", "Meaning")
+	return title
+}
+
+// brokerConfigsOf returns the broker configs that set the default and the bounds of a group config.
+func brokerConfigsOf(r groupRow) []string {
+	return slices.DeleteFunc([]string{r.means, r.bounds[0], r.bounds[1]}, func(name string) bool {
+		return findBroker(name) == nil || !findBroker(name).honoured()
+	})
+}
+
+func (p *page) brokerConfigs() {
+	p.section("## Broker configs", "Configs are shown with their defaults. `cluster config set` changes those marked "+
+		"*dynamic* at run time. Each section has\na [scope](#when-nodes-differ), and exceptions are noted. Broker-wide "+
+		"defaults and bounds are listed with their\n[topic](#topic-configs) or [group](#group-configs) config. The node's memory still [limits](limits.md) "+
+		"some settings\nthat are shown as unlimited, such as `max.connections`.")
+	var withGroups []string
 	for _, r := range groupRows {
-		p.row(code(r.name), defaultOf(&r.row), plain(r.doc))
+		withGroups = append(withGroups, brokerConfigsOf(r)...)
 	}
-	p.table("Client metrics configs", "Set with `cluster client-metrics set`.", "Config", "Default", "Meaning")
+	for _, s := range manualSubjects {
+		p.section("### "+s.title, "Scope: *"+s.usual.manual()+"*.")
+		p.header("Config", "Meaning")
+		for _, r := range brokerRows {
+			listed := r.means == "" && (r.honoured() || isIdentity(&r)) && !slices.Contains(withGroups, r.name)
+			if listed && manualSubject(r.name) == s.title {
+				p.row(named(&r), plain(r.doc)+notes(&r, s.usual))
+			}
+		}
+	}
+}
+
+func (p *page) topicConfigs() {
+	p.table("Topic configs", "A topic without its own value uses the broker config, whose scope is *"+highest.manual()+
+		"* unless noted.", "Config", "Broker config", "Meaning")
+	var topicOnly []row
+	for _, r := range slices.Concat(topicRows, ownTopicRows) {
+		names := synonymsOf(r.name)
+		switch {
+		case !r.honoured():
+		case len(names) == 0:
+			topicOnly = append(topicOnly, r)
+		default:
+			p.row(named(&r), code(names...)+notes(&row{scope: findBroker(names[0]).scope}, highest), plain(r.doc))
+		}
+	}
+	p.text = append(p.text, "\nThese have no broker config:\n")
+	p.header("Config", "Meaning")
+	for _, r := range topicOnly {
+		p.row(named(&r), plain(r.doc))
+	}
+}
+
+func (p *page) groupConfigs() {
+	p.table("Group configs", "Set with `group config set`. The broker configs have the scope *compared* unless noted.",
+		"Config", "Meaning", "Broker configs for its default and bounds")
+	for _, r := range groupRows {
+		var configs []string
+		for _, name := range brokerConfigsOf(r) {
+			broker := findBroker(name)
+			configs = append(configs, named(broker)+notes(broker, compared))
+		}
+		p.row(named(&r.row), plain(r.doc), strings.Join(configs, ", "))
+	}
+}
+
+func manualTables() string {
+	var p page
+	p.options()
+	p.brokerConfigs()
+	p.topicConfigs()
+	p.groupConfigs()
+	p.table("Client metrics configs", "Set with `cluster client-metrics set`.", "Config", "Meaning")
 	for _, r := range clientMetricRows {
-		p.row(code(r.name), defaultOf(&r), plain(r.doc))
+		p.row(named(&r), plain(r.doc))
 	}
 	p.noEffect()
 	p.refused()

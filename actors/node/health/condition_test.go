@@ -3,7 +3,9 @@ package health
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -39,12 +41,20 @@ func TestManualListsTheKinds(t *testing.T) {
 		t.Fatal(err)
 	}
 	want, _, _ := strings.Cut(string(have), mark)
-	want += mark + "\n| Kind | Check | Severity | Meaning |\n|---|---|---|---|\n"
+	want += mark
+	rows := map[string]string{}
 	for i, k := range kinds {
+		name := "`" + k.Name + "`"
 		if Kind(i).Strict() {
-			k.Severity += " †"
+			name += " †"
 		}
-		want += fmt.Sprintf("| `%s` | `%s` | %s | %s |\n", k.Name, k.Check, k.Severity, k.Meaning)
+		if k.Severity != "warning" {
+			name += fmt.Sprintf(" (**%s**)", k.Severity)
+		}
+		rows[k.Check] += fmt.Sprintf("| %s | %s |\n", name, k.Meaning)
+	}
+	for _, check := range slices.Sorted(maps.Keys(rows)) {
+		want += fmt.Sprintf("\n## `%s`\n\n| Kind | Meaning |\n|---|---|\n%s", check, rows[check])
 	}
 	if *updateManual {
 		if err := os.WriteFile(page, []byte(want), 0o644); err != nil {

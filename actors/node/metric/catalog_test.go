@@ -79,9 +79,15 @@ func TestManualListsCatalog(t *testing.T) {
 	want, _, _ := strings.Cut(string(page), marker)
 	want += marker
 	for _, s := range catalog {
-		want += fmt.Sprintf("\n### %s\n\n| Metric | Type | Labels | Meaning |\n|---|---|---|---|\n", s.title)
+		want += fmt.Sprintf("\n### %s\n\n| Metric | Meaning |\n|---|---|\n", s.title)
 		for _, f := range s.families {
-			want += fmt.Sprintf("| `%s` | %s | %s | %s |\n", f.Name, f.Type, f.Labels, f.Help)
+			if f.Labels != "" {
+				f.Name += "{" + strings.ReplaceAll(f.Labels, " ", "") + "}"
+			}
+			if f.Type != Counter && f.Type != Gauge {
+				f.Help += fmt.Sprintf(" A %s.", f.Type)
+			}
+			want += fmt.Sprintf("| `%s` | %s |\n", f.Name, f.Help)
 		}
 	}
 	if *update {

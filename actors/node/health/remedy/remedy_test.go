@@ -62,11 +62,20 @@ func TestManualListsTheRemedies(t *testing.T) {
 		t.Fatal(err)
 	}
 	want, _, _ := strings.Cut(string(have), mark)
-	want += mark + "\n| Name | When | Step | Gives up |\n|---|---|---|---|\n"
+	want += mark
+	titles := map[Entry]string{nodeRows[0]: "Nodes", settingRows[0]: "Settings and limits", replicaRows[0]: "Replicas",
+		diskRows[0]: "Disks", topicRows[0]: "Topics, tables and transactions", storeRows[0]: "Object store",
+		backupRows[0]: "Restore points and deleted topics", securityRows[0]: "Security", linkRows[0]: "Cluster links"}
 	for _, e := range Table() {
+		if titles[e] != "" {
+			want += "\n## " + titles[e] + "\n\n"
+		}
 		row := e.Row()
 		step := strings.Replace(row.fill(nil).String(), "chronik-server ", "", 1)
-		want += fmt.Sprintf("| `%s` | %s | %s | %s |\n", row.Name, row.When, step, row.GivesUp)
+		want += fmt.Sprintf("- **%s**: %s.\n  When: %s\n", row.Name, step, row.When)
+		if row.GivesUp != "" {
+			want += "  **Gives up** " + row.GivesUp + ".\n"
+		}
 	}
 	if *updateManual {
 		if err := os.WriteFile(page, []byte(want), 0o644); err != nil {

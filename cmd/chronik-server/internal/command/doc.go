@@ -7,7 +7,8 @@
 //	routing.go     the choice of nodes, and errors at advertised addresses
 //	output.go      results in the format of --output
 //	confirm.go     confirmation of destructive changes
-//	help.go        --help and the reference
+//	help.go        --help
+//	reference.go   the manual's page of commands
 //	complete.go    completion of names
 //	args.go        options in any position
 //	spelling.go    the spellings of other tools

@@ -2,7 +2,6 @@ package command
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -27,15 +26,18 @@ func HelpEntry(head string, texts ...string) (entry string) {
 	return entry
 }
 
-func (o Option) help() string {
-	head, text := "--"+o.name(), o.Flag.GetUsage()
+func (o Option) help() string { return HelpEntry(o.entry()) }
+
+// entry returns the option's syntax and its meaning.
+func (o Option) entry() (head, text string) {
+	head, text = "--"+o.name(), o.Flag.GetUsage()
 	for _, alias := range o.Flag.Names()[1:] {
 		head = "-" + alias + ", " + head
 	}
 	if o.fallback != "" {
 		text += " (default: " + o.fallback + ")"
 	}
-	return HelpEntry(strings.TrimSpace(head+" "+o.value), text)
+	return strings.TrimSpace(head + " " + o.value), text
 }
 
 func (c *Command) synopsis(path string) string {
@@ -64,26 +66,21 @@ func section(title, body string) string {
 	return "\n" + title + "\n" + body
 }
 
-// describe returns the text that --help and the reference share. Options that also appear unchanged in common are omitted.
-func (c *Command) describe(path string, common []Option) string {
-	text := fmt.Sprintf("%s\n\n%s%s.\n", c.synopsis(path), strings.ToUpper(c.Summary[:1]), c.Summary[1:])
+// sentence returns the summary as a sentence.
+func (c *Command) sentence() string { return strings.ToUpper(c.Summary[:1]) + c.Summary[1:] + "." }
+
+// describe returns the part of the help that is specific to the command.
+func (c *Command) describe(path string) string {
+	text := c.synopsis(path) + "\n\n" + c.sentence() + "\n"
 	if c.Details != "" {
 		text += "\n" + c.Details + "\n"
 	}
-	if c.NodeHelp != nil {
-		return text + "\n" + program + " --help lists the options.\n"
-	}
 	options := ""
 	for _, o := range c.options() {
-		if !slices.ContainsFunc(common, func(x Option) bool { return x.help() == o.help() }) {
-			options += o.help()
-		}
+		options += o.help()
 	}
 	text += section("Commands", c.List()) + section("Options", options)
-	spellings := spellingsHelp(c.Spellings)
-	if common == nil {
-		spellings += spellingsHelp(c.sharedSpellings())
-	}
+	spellings := spellingsHelp(c.Spellings) + spellingsHelp(c.sharedSpellings())
 	if aliases := c.aliases(); len(aliases) > 0 {
 		spellings = HelpEntry(strings.Join(aliases, ", "), c.Name) + spellings
 	}
@@ -98,7 +95,7 @@ func (c *Command) help(path string) string {
 	if c.NodeHelp != nil {
 		return c.NodeHelp()
 	}
-	text := c.describe(path, nil) + "\n"
+	text := c.describe(path) + "\n"
 	if c.takesCredentials() {
 		text += credentials.Help() + "\n"
 	}
@@ -108,26 +105,4 @@ func (c *Command) help(path string) string {
 		text += "Exit codes: 1 if the operation was rejected or failed, 2 for a usage error.\n"
 	}
 	return text + "See also: " + program + " help cli\n"
-}
-
-// Reference returns the manual's description of all commands below c, in Markdown.
-func (c *Command) Reference() string {
-	var b strings.Builder
-	b.WriteString("| Command | Purpose |\n|---|---|\n")
-	for _, sub := range c.Subcommands {
-		fmt.Fprintf(&b, "| [`%s`](#%[1]s) | %s |\n", sub.Name, sub.Summary)
-	}
-	b.WriteString("\n## Common options\n\nEvery command that connects to a node takes these. " +
-		"Its section lists one only if it differs.\n\n```text\n")
-	common := (&Command{Run: func(*Run) error { return nil }}).options()
-	for _, o := range common {
-		b.WriteString(o.help())
-	}
-	b.WriteString("\n" + credentials.Help() +
-		section("Other spellings, where a command has the option", spellingsHelp(commonSpellings)) + "```\n")
-	c.Walk(func(path string, c *Command) {
-		fmt.Fprintf(&b, "\n##%s %s\n\n```text\n%s```\n", strings.Repeat("#", strings.Count(path, " ")), path,
-			c.describe(program+" "+path, common))
-	})
-	return b.String()
 }
