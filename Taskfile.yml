@@ -37,7 +37,7 @@ tasks:
   race:
     desc: the quick and integration suites with the race detector, without the tests of real processes and the simulation, which has one goroutine
     cmds:
-      - CGO_ENABLED=1 CHRONIK_SUITE=quick,integration go test -race -timeout 4h $(go list ./... | grep -vE '/cmd/internal/e2e|/actortest$')
+      - CGO_ENABLED=1 CHRONIK_SUITE=quick,integration go test -race -timeout 4h $(go list ./... | grep -vE '/cmd/internal/e2e|/actortest$|/table/simtest$')
 
   simulate:
     desc: 200 seeds of the whole cluster on simulated clock, disk and network (CHRONIK_SIM_SEEDS, CHRONIK_SIM_FIRST)

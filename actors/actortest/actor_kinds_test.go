@@ -13,7 +13,7 @@ import (
 // TestActorsHaveTheirOwnKind: the mailbox metrics of a kind must not include unrelated actors.
 func TestActorsHaveTheirOwnKind(t *testing.T) {
 	w := &tieredCluster{lossClients: newRestoreCluster(t, 1, 1, nil, ObjectStoreURL)}
-	w.boot()
+	w.Boot()
 	runtime, owners := w.c.Nodes[0].Handle.Node.Runtime, map[actors.Kind]string{}
 	props := runtime.Props
 	runtime.Props = func(k actors.Kind, produce func() actor.Actor) *actor.Props {
@@ -30,8 +30,8 @@ func TestActorsHaveTheirOwnKind(t *testing.T) {
 			return a
 		})
 	}
-	w.awaitWritable()
-	w.create("t", 1)
+	w.AwaitWritable()
+	w.CreateTiered("t", 1)
 	for _, k := range []actors.Kind{actors.KindGroup, actors.KindLagMonitor, actors.KindTransaction, actors.KindShare,
 		actors.KindProducerIDs, actors.KindBackup, actors.KindUploader, actors.KindSweeper, actors.KindStoreOwner,
 		actors.KindStoreFence, actors.KindRemoteReader, actors.KindScrubber, actors.KindFreer, actors.KindAudit} {

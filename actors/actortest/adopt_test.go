@@ -18,12 +18,12 @@ func TestAdoptAfterRecover(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newTieredCluster(t, 3)
-			w.create("a", c.factor)
-			w.fill("a", 3)
-			survivor := w.c.Nodes[w.newest().Topics["a"].Partitions[0].Replicas[0]%3]
+			w.CreateTiered("a", c.factor)
+			w.Fill("a", 3)
+			survivor := w.c.Nodes[w.Newest().Topics["a"].Partitions[0].Replicas[0]%3]
 			survivor.Leave()
 			w.c.RunFor(5 * time.Second)
-			w.fill("a", 12)
+			w.Fill("a", 12)
 			want := w.records("a")[:14]
 			for _, n := range w.c.Nodes {
 				n.Leave()
@@ -37,38 +37,38 @@ func TestAdoptAfterRecover(t *testing.T) {
 				c.lostFrom = 3 // the survivor has the others
 			}
 			want = slices.Delete(want, c.lostFrom, c.lostTo)
-			recoverWithPowerCuts(t, survivor)
+			RecoverWithPowerCuts(t, survivor)
 			w.c.Objects.Down = true
 			survivor.Return()
-			runTogether(w)
-			w.expectCondition(health.ObjectUnreadable, true)
+			RunTogether(w)
+			w.ExpectCondition(health.ObjectUnreadable, true)
 			w.c.Objects.Down = false
-			w.await("the fence", func() bool { return w.has(health.PrefixFenced) })
-			w.alterFence(message.FenceTakeOver)
-			runTogether(w)
+			w.Await("the fence", func() bool { return w.HasCondition(health.PrefixFenced) })
+			w.AlterFence(message.FenceTakeOver)
+			RunTogether(w)
 			w.expectRecords("a", want)
-			w.fill("a", 3)
+			w.Fill("a", 3)
 			survivor.Crash()
 			survivor.Start()
-			runTogether(w)
+			RunTogether(w)
 			if got := w.records("a"); len(got) != len(want)+3 || !slices.Equal(got[:len(want)], want) {
 				t.Fatalf("got %q, expected %q and 3 more", got, want)
 			}
-			w.expectCondition(health.ObjectUnreadable, false)
-			w.expectCondition(health.ObjectUnexplained, false)
+			w.ExpectCondition(health.ObjectUnreadable, false)
+			w.ExpectCondition(health.ObjectUnexplained, false)
 		})
 	}
 }
 
 func TestTierConditions(t *testing.T) {
 	w := newTieredCluster(t, 1)
-	w.create("a", 1)
+	w.CreateTiered("a", 1)
 	w.c.Objects.Down = true
-	w.fill("a", 4)
-	w.await("failing uploads", func() bool { return w.has(health.UploadFailing) })
+	w.Fill("a", 4)
+	w.Await("failing uploads", func() bool { return w.HasCondition(health.UploadFailing) })
 	w.c.Objects.Down = false
-	runTogether(w)
-	w.expectCondition(health.UploadFailing, false)
+	RunTogether(w)
+	w.ExpectCondition(health.UploadFailing, false)
 	if err := w.c.Objects.At(ObjectStoreURL).Delete(t.Context(), w.objects()[0]); err != nil {
 		t.Fatal(err)
 	}
@@ -79,10 +79,10 @@ func TestTierConditions(t *testing.T) {
 	req.MaxWaitMillis = 500
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: "a", Partitions: []kmsg.FetchRequestTopicPartition{
 		{PartitionMaxBytes: 1 << 20, CurrentLeaderEpoch: -1}}}}
-	w.ask(func() string { return KafkaAddr(1) }, req, func(kmsg.Response) bool { return true })
-	runTogether(w)
-	w.expectCondition(health.ObjectUnreadable, true)
-	w.trim("a", 1)
-	runTogether(w)
-	w.expectCondition(health.ObjectUnreadable, false)
+	w.Ask(func() string { return KafkaAddr(1) }, req, func(kmsg.Response) bool { return true })
+	RunTogether(w)
+	w.ExpectCondition(health.ObjectUnreadable, true)
+	w.Trim("a", 1)
+	RunTogether(w)
+	w.ExpectCondition(health.ObjectUnreadable, false)
 }

@@ -19,11 +19,11 @@ import (
 // that they must be kept, is down.
 func putBackMajority(t *testing.T) unequal {
 	u := newUnequal(t, 3)
-	setOn(u.c.Nodes, "autopilot.dead.node.timeout.ms", "60000")
-	setOn(u.c.Nodes, "authorizer.class.name", config.StandardAuthorizer)
-	setOn(u.c.Nodes, "super.users", "User:ANONYMOUS")
+	SetOn(u.c.Nodes, "autopilot.dead.node.timeout.ms", "60000")
+	SetOn(u.c.Nodes, "authorizer.class.name", config.StandardAuthorizer)
+	SetOn(u.c.Nodes, "super.users", "User:ANONYMOUS")
 	u.begin(map[string]string{"retention.ms": "20000"})
-	u.send("t", Epoch.Add(u.c.Now))
+	u.Send("t", Epoch.Add(u.c.Now))
 	u.c.RunFor(time.Second)
 	copies := []*memfs.Mem{u.node("1").CopyDisk(), u.node("2").CopyDisk()}
 	u.node("3").ask(t, message.CmdAlterConfigs, message.AlterConfigs{Resources: []message.AlterResource{
@@ -45,7 +45,7 @@ func putBackMajority(t *testing.T) unequal {
 func TestAssentIsAwaitedFromEveryMember(t *testing.T) {
 	u := putBackMajority(t)
 	u.node(u.advised(health.RetentionPaused, "node 3 may have newer metadata", remedy.StartNode)[0]).Start()
-	u.await("the objection", func() bool { return u.node("1").View().LeaderOutdated.Load() })
+	u.Await("the objection", func() bool { return u.node("1").View().LeaderOutdated.Load() })
 	u.c.RunFor(15 * time.Second)
 	for _, c := range u.findings(health.RetentionPaused) {
 		if !strings.Contains(c.Problem, "leader is outdated") {
@@ -155,7 +155,7 @@ func TestAssentOfALaterMember(t *testing.T) {
 		copies = append(copies, n.CopyDisk())
 	}
 	u.restart(u.node("4"))
-	u.await("the join", func() bool { return len(u.newest().Nodes) == 4 })
+	u.Await("the join", func() bool { return len(u.Newest().Nodes) == 4 })
 	u.c.RunFor(3 * time.Second)
 	u.c.OnEvent = nil
 	for i, n := range founders {
@@ -177,13 +177,13 @@ func TestRestoreKeepsThePauseAfterARepair(t *testing.T) {
 	u := unequal{l.lossClients}
 	u.begin(map[string]string{"retention.ms": "3600000"})
 	u.markRepaired(u.node("1"))
-	u.send("t", Epoch.Add(-aMonth))
-	l.idle = l.takePoint()
+	u.Send("t", Epoch.Add(-aMonth))
+	l.idle = l.TakePoint()
 
 	w := unequal{l.successor(1, l.idle)}
-	setOn(w.c.Nodes, "log.retention.check.interval.ms", "200")
+	SetOn(w.c.Nodes, "log.retention.check.interval.ms", "200")
 	for range 2 {
-		w.restartAll()
+		w.RestartAll()
 		w.expectOffsets("t", 0)
 	}
 	subject := w.advised(health.RetentionPaused, "repair of a former node", remedy.ConfirmExpiry)[0]
@@ -197,7 +197,7 @@ func TestSettingsStayInDoubtWithoutTheRepairedNode(t *testing.T) {
 	u.begin(nil)
 	repaired := u.node("1")
 	u.markRepaired(repaired)
-	u.send("t", Epoch.Add(-aMonth))
+	u.Send("t", Epoch.Add(-aMonth))
 	repaired.Crash()
 	repaired.Disk = memfs.NewMem()
 	u.restart(repaired)
@@ -210,7 +210,7 @@ func TestSettingsStayInDoubtWithoutTheRepairedNode(t *testing.T) {
 // The operator recovers a node that is behind, although the other two are healthy.
 func TestAssentOfAMajorityKeepsClientsServed(t *testing.T) {
 	u := newUnequal(t, 3)
-	setOn(u.c.Nodes, "authorizer.class.name", config.StandardAuthorizer)
+	SetOn(u.c.Nodes, "authorizer.class.name", config.StandardAuthorizer)
 	u.begin(nil)
 	healthy, forked := u.c.Nodes[:2], u.node("3")
 	forked.Crash()
@@ -238,7 +238,7 @@ func TestAssentOfAMajorityKeepsClientsServed(t *testing.T) {
 	n.Disk = memfs.NewMem()
 	n.Start()
 	u.awaitNo(health.MetadataDiverged)
-	u.await("expiry", func() bool { return !healthy[0].Handle.Node.Expiry().Paused })
+	u.Await("expiry", func() bool { return !healthy[0].Handle.Node.Expiry().Paused })
 }
 
 func (n *Node) hasStaleACLs() bool {

@@ -38,35 +38,6 @@ func (r *revocation) deny() acl.ACL {
 		Operation: acl.Read, Permission: acl.Deny}
 }
 
-func createACLRequest(acls ...acl.ACL) kmsg.Request {
-	req := &kmsg.CreateACLsRequest{Version: 3}
-	for _, a := range acls {
-		req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{ResourceType: kmsg.ACLResourceType(a.Resource),
-			ResourceName: a.Name, ResourcePatternType: kmsg.ACLResourcePatternType(a.Pattern), Principal: a.Principal,
-			Host: a.Host, Operation: kmsg.ACLOperation(a.Operation), PermissionType: kmsg.ACLPermissionType(a.Permission)})
-	}
-	return req
-}
-
-// insist sends a request to random nodes until one has carried it out.
-func insist(c *Cluster, req kmsg.Request, then func()) {
-	admin := c.NewClient("admin")
-	var try func()
-	try = func() {
-		admin.Ask(admin.anyBroker(), req, func(resp kmsg.Response, _ error) {
-			acls, _ := resp.(*kmsg.CreateACLsResponse)
-			topics, _ := resp.(*kmsg.CreateTopicsResponse)
-			if (acls != nil && acls.Results[0].ErrorCode == 0) ||
-				(topics != nil && (topics.Topics[0].ErrorCode == 0 || topics.Topics[0].ErrorCode == 36)) {
-				then()
-			} else {
-				c.After(100*time.Millisecond, try)
-			}
-		})
-	}
-	try()
-}
-
 func (r *revocation) forbid(node int) {
 	if _, ok := r.forbidden[node]; !ok {
 		r.forbidden[node] = r.sent
@@ -129,7 +100,7 @@ func securedCluster(t *testing.T, seed uint64) *Cluster {
 		n.Start()
 	}
 	ready := false
-	insist(c, createACLRequest(acl.ACL{Resource: acl.Topic, Pattern: acl.Literal, Name: "*", Principal: acl.Everyone,
+	Insist(c, CreateACLRequest(acl.ACL{Resource: acl.Topic, Pattern: acl.Literal, Name: "*", Principal: acl.Everyone,
 		Host: "*", Operation: acl.All, Permission: acl.Allow}), func() { ready = true })
 	c.waitFor(t, "the first ACL", func() bool { return ready })
 	return c
@@ -139,14 +110,14 @@ func securedCluster(t *testing.T, seed uint64) *Cluster {
 // before is called just before the Deny is sent.
 func revoke(t *testing.T, c *Cluster, topic string, replicas int16, before func()) *revocation {
 	r := &revocation{c: c, topic: topic, forbidden: map[int]int{}}
-	insist(c, newTopicRequest(topic, replicas), func() {
+	Insist(c, newTopicRequest(topic, replicas), func() {
 		for _, n := range c.Nodes {
 			r.write(c.NewClient("writer"), n.ID)
 			r.fetch(c.NewClient("reader"), n.ID, 0)
 		}
 		c.After(2*time.Second, func() {
 			before()
-			insist(c, createACLRequest(r.deny()), func() {
+			Insist(c, CreateACLRequest(r.deny()), func() {
 				c.After(maxStaleness, func() {
 					for _, n := range c.Nodes {
 						r.forbid(n.ID)
@@ -245,7 +216,7 @@ func TestRandomRequestsAtTheGate(t *testing.T) {
 			a.Operation, a.Permission = oneOf(s.Rand, append(resource.Operations(), acl.All)...), acl.Deny
 			acls = append(acls, a)
 		}
-		r.roundTrip(createACLRequest(acls...))
+		r.roundTrip(CreateACLRequest(acls...))
 		for range 300 {
 			key := kmsg.Key(oneOf(s.Rand, api.Keys()...))
 			req := s.request(key)

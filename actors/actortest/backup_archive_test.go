@@ -45,14 +45,14 @@ func TestBackupArchived(t *testing.T) {
 			if got := b.verifyNewest(true); !strings.Contains(got, "archived") || len(b.verifiedPoints()) > 0 {
 				t.Fatalf("verify ended with %q; still verified: %v", got, b.verifiedPoints())
 			}
-			b.awaitProblem(t, health.BackupOverdue, older+" cannot be verified or restored")
+			b.AwaitProblem(t, health.BackupOverdue, older+" cannot be verified or restored")
 			b.RunFor(3 * time.Second)
-			if got := b.reportedProblems(health.BackupCorrupt); got != "" {
+			if got := b.ReportedProblems(health.BackupCorrupt); got != "" {
 				t.Error(got)
 			}
 			b.Objects.At(ObjectStoreURL).Archive(prefix, false)
 			b.RunFor(5 * time.Second)
-			b.awaitProblem(t, health.BackupOverdue, "")
+			b.AwaitProblem(t, health.BackupOverdue, "")
 			b.waitFor(t, "a new verification", func() bool { return slices.Contains(b.verifiedPoints(), newer) })
 		})
 	}
@@ -67,7 +67,7 @@ func TestBackupDoesNotBuildOnArchivedObjects(t *testing.T) {
 		b.verifyNewest(false)
 		b.Objects.At(ObjectStoreURL).Archive(restorepoint.DataDir+older+kind, true)
 		newer := b.create().ID
-		b.awaitProblem(t, health.BackupOverdue, older)
+		b.AwaitProblem(t, health.BackupOverdue, older)
 		if got := b.verifyNewest(false); got != "" || !slices.Equal(b.verifiedPoints(), []string{newer}) {
 			t.Errorf("%s: verify ended with %q; verified: %v", kind, got, b.verifiedPoints())
 		}
@@ -84,14 +84,14 @@ func TestBackupSkipsArchivedManifests(t *testing.T) {
 		store.Archive("backups/", true)
 		if newLeader {
 			b.leader(wal.MetaGroup).Crash()
-			b.awaitProblem(t, health.BackupOverdue, old)
+			b.AwaitProblem(t, health.BackupOverdue, old)
 		}
 		newest := b.create().ID
-		if got := b.verifyNewest(false) + b.reportedProblems(health.BackupCorrupt); got != "" {
+		if got := b.verifyNewest(false) + b.ReportedProblems(health.BackupCorrupt); got != "" {
 			t.Error(got)
 		}
-		b.awaitProblem(t, health.BackupOverdue, old)
-		if got := b.reportedProblems(health.BackupOverdue); strings.Contains(got, newest) {
+		b.AwaitProblem(t, health.BackupOverdue, old)
+		if got := b.ReportedProblems(health.BackupOverdue); strings.Contains(got, newest) {
 			t.Error(got)
 		}
 		b.follow(b.call(message.BackupRequest{Op: message.BackupDelete, Point: deleted}))
@@ -111,7 +111,7 @@ func TestBackupSkipsArchivedManifests(t *testing.T) {
 			store.Archive("backups/", false)
 		}
 		b.RunFor(5 * time.Second) // scans are a minute apart, which is as long as awaitProblem waits
-		b.awaitProblem(t, health.BackupOverdue, "")
+		b.AwaitProblem(t, health.BackupOverdue, "")
 	}
 }
 

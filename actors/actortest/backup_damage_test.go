@@ -1,8 +1,6 @@
 package actortest
 
 import (
-	"bytes"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -19,44 +17,6 @@ import (
 	"chronik/actors/objectstore/restorepoint"
 	"chronik/wal"
 )
-
-// reportedProblems joins the conditions of a kind on all running nodes.
-func (c *Cluster) reportedProblems(kind health.Kind) (all string) {
-	for _, n := range c.Nodes {
-		if n.Alive() && n.Handle != nil {
-			for _, found := range n.Handle.Node.Health.Conditions.Of(kind) {
-				all += found.Problem + "\n"
-			}
-		}
-	}
-	return all
-}
-
-// awaitProblem waits for a condition that contains a text, or for none if the text is empty.
-func (c *Cluster) awaitProblem(t *testing.T, kind health.Kind, text string) {
-	t.Helper()
-	for range 600 {
-		if all := c.reportedProblems(kind); strings.Contains(all, text) && (text == "") == (all == "") {
-			return
-		}
-		c.RunFor(100 * time.Millisecond)
-	}
-	t.Fatalf("%s is %q, expected %q; %v", kind.Info().Name, c.reportedProblems(kind), text, c.Violation)
-}
-
-func flipStoredBit(t *testing.T, s objectstore.Store, key string, at int64) {
-	t.Helper()
-	content, err := s.Get(t.Context(), key, 1<<30)
-	if err != nil {
-		t.Fatal(err)
-	}
-	content = slices.Clone(content)
-	content[at] ^= 1
-	if err := errors.Join(s.Delete(t.Context(), key),
-		s.Put(t.Context(), key, int64(len(content)), bytes.NewReader(content))); err != nil {
-		t.Fatal(err)
-	}
-}
 
 // atRequest calls do before the first request for a key that contains a text.
 func (b *backedUp) atRequest(text string, do func()) {
@@ -125,7 +85,7 @@ func TestBackupOverVanishedObjects(t *testing.T) {
 			t.Errorf("full %v, without %s: %+v", full, key, task)
 		}
 	}
-	b.awaitProblem(t, health.BackupPartial, key)
+	b.AwaitProblem(t, health.BackupPartial, key)
 }
 
 func TestBackupTopicDeletedDuringUpload(t *testing.T) {
@@ -151,9 +111,9 @@ func TestBackupTopicDeletedDuringUpload(t *testing.T) {
 	if task.Error+failures != "" || task.Points[0].Topics != 1 || len(b.values(task.Points[0].ID, "t")) != 1 {
 		t.Fatalf("%+v after %q", task, failures)
 	}
-	b.awaitProblem(t, health.BackupPartial, "scratch (deleted")
+	b.AwaitProblem(t, health.BackupPartial, "scratch (deleted")
 	b.create()
-	b.awaitProblem(t, health.BackupPartial, "")
+	b.AwaitProblem(t, health.BackupPartial, "")
 }
 
 // TestBackupVerifiedOnSchedule: a corrupt pack is found, and later points do not inherit it.
@@ -163,13 +123,13 @@ func TestBackupVerifiedOnSchedule(t *testing.T) {
 	b.write("t", 0, "first")
 	id := b.create().ID
 	pack := b.keys(restorepoint.DataDir + id + "/pack")[0]
-	flipStoredBit(t, b.store, pack, 65)
-	b.awaitProblem(t, health.BackupCorrupt, pack)
+	FlipStoredBit(t, b.store, pack, 65)
+	b.AwaitProblem(t, health.BackupCorrupt, pack)
 	if got := b.values(b.create().ID, "t"); !slices.Equal(got, []string{"first"}) {
 		t.Errorf("the next point has %q", got)
 	}
 	b.follow(b.call(message.BackupRequest{Op: message.BackupDelete, Point: id}))
-	b.awaitProblem(t, health.BackupCorrupt, "")
+	b.AwaitProblem(t, health.BackupCorrupt, "")
 }
 
 func TestBackupFailureRechecksOtherPoints(t *testing.T) {
@@ -184,9 +144,9 @@ func TestBackupFailureRechecksOtherPoints(t *testing.T) {
 			case "missing pack":
 				_ = b.store.Delete(t.Context(), pack)
 			case "corrupt tiered object":
-				flipStoredBit(t, b.store, b.keys(objectstore.SegmentsDir)[0], 65)
+				FlipStoredBit(t, b.store, b.keys(objectstore.SegmentsDir)[0], 65)
 			default:
-				flipStoredBit(t, b.store, pack, 65)
+				FlipStoredBit(t, b.store, pack, 65)
 			}
 			run(message.BackupVerify, newer)
 			leader := b.leader(wal.MetaGroup)
@@ -201,7 +161,7 @@ func TestBackupFailureRechecksOtherPoints(t *testing.T) {
 			} else {
 				run(message.BackupDelete, newer)
 			}
-			b.awaitProblem(t, health.BackupCorrupt, "restore point "+older)
+			b.AwaitProblem(t, health.BackupCorrupt, "restore point "+older)
 		})
 	}
 }
@@ -216,9 +176,9 @@ func TestBackupDatedInTheFuture(t *testing.T) {
 	if m, err := restorepoint.Find(t.Context(), b.store, time.Time{}); err != nil || m.ID != next.ID {
 		t.Errorf("the newest point is %+v, expected %s; %v", m, next.ID, err)
 	}
-	b.awaitProblem(t, health.BackupClockSkew, future.ID)
+	b.AwaitProblem(t, health.BackupClockSkew, future.ID)
 	b.follow(b.call(message.BackupRequest{Op: message.BackupDelete, Point: future.ID}))
-	b.awaitProblem(t, health.BackupClockSkew, "")
+	b.AwaitProblem(t, health.BackupClockSkew, "")
 }
 
 func TestBackupOverdueAfterRestart(t *testing.T) {
@@ -226,17 +186,17 @@ func TestBackupOverdueAfterRestart(t *testing.T) {
 	n := w.c.Nodes[0]
 	n.Settings.Kafka["backup.interval.ms"] = "5000"
 	n.Start()
-	w.takePoint()
+	w.TakePoint()
 	w.c.Objects.Down = true
-	w.restartAll()
-	w.c.awaitProblem(t, health.BackupOverdue, "cannot be listed")
+	w.RestartAll()
+	w.c.AwaitProblem(t, health.BackupOverdue, "cannot be listed")
 	var metrics strings.Builder
 	n.Handle.Node.Metrics.WritePrometheus(&metrics)
 	if !strings.Contains(metrics.String(), "chronik_backup_age_seconds +Inf") {
 		t.Error("an unknown age is not infinite")
 	}
 	w.c.Objects.Down = false
-	w.c.awaitProblem(t, health.BackupOverdue, "")
+	w.c.AwaitProblem(t, health.BackupOverdue, "")
 }
 
 func TestBackupSettingsWithoutEffect(t *testing.T) {
@@ -244,12 +204,12 @@ func TestBackupSettingsWithoutEffect(t *testing.T) {
 	n := w.c.Nodes[0]
 	n.Settings.Kafka["backup.interval.ms"], n.Settings.Kafka["backup.retention.ms"] = "5000", "-1"
 	n.Start()
-	w.c.awaitProblem(t, health.BackupWithoutStore, "backup.interval.ms")
-	w.c.awaitProblem(t, health.OptionIgnored, "backup.retention.ms")
+	w.c.AwaitProblem(t, health.BackupWithoutStore, "backup.interval.ms")
+	w.c.AwaitProblem(t, health.OptionIgnored, "backup.retention.ms")
 	n.Settings.ObjectStore, n.Settings.RestoreFrom = ObjectStoreURL, "s3://simulated/other"
-	w.restartAll()
-	w.c.awaitProblem(t, health.OptionIgnored, "--restore-from")
-	w.c.awaitProblem(t, health.BackupWithoutStore, "")
+	w.RestartAll()
+	w.c.AwaitProblem(t, health.OptionIgnored, "--restore-from")
+	w.c.AwaitProblem(t, health.BackupWithoutStore, "")
 }
 
 // newBackedUpTier has a topic t with tiered objects. Its config is not in lower case.
@@ -296,13 +256,13 @@ func TestBackupDeniedIsNotCorrupt(t *testing.T) {
 	b.create()
 	for _, refusal := range []error{objectstore.ErrDenied, objectstore.ErrMisconfigured} {
 		b.Objects.Before = func(*Node, string, objectstore.Operation, string) error { return refusal }
-		b.awaitProblem(t, health.BackupOverdue, refusal.Error())
-		if got := b.reportedProblems(health.BackupCorrupt); got != "" {
+		b.AwaitProblem(t, health.BackupOverdue, refusal.Error())
+		if got := b.ReportedProblems(health.BackupCorrupt); got != "" {
 			t.Error(got)
 		}
 	}
 	b.Objects.Before = nil
-	b.awaitProblem(t, health.BackupOverdue, "")
+	b.AwaitProblem(t, health.BackupOverdue, "")
 }
 
 func TestBackupOfDeletedTieredTopic(t *testing.T) {
@@ -325,12 +285,12 @@ func TestBackupWithoutManifest(t *testing.T) {
 	id := b.create().ID
 	_ = b.store.Delete(t.Context(), restorepoint.PointsDir+id)
 	_ = b.store.Delete(t.Context(), restorepoint.CopiesDir+id)
-	b.awaitProblem(t, health.ObjectUnexplained, id)
+	b.AwaitProblem(t, health.ObjectUnexplained, id)
 	if task, _ := b.follow(b.call(message.BackupRequest{Op: message.BackupList, Point: id})); len(task.Points) != 1 {
 		t.Errorf("not found by its id: %+v", task)
 	}
 	b.follow(b.call(message.BackupRequest{Op: message.BackupDelete, Point: id}))
-	b.awaitProblem(t, health.ObjectUnexplained, "")
+	b.AwaitProblem(t, health.ObjectUnexplained, "")
 	b.waitFor(t, "the sweep", func() bool { return len(b.keys(objectstore.BackupsDir)) == 0 })
 }
 
@@ -360,7 +320,7 @@ func TestBackupVerdictOutlastsRestart(t *testing.T) {
 	b.write("t", 0, "first")
 	id := b.create().ID
 	pack := b.keys(restorepoint.DataDir + id + "/pack")[0]
-	flipStoredBit(t, b.store, pack, 65)
+	FlipStoredBit(t, b.store, pack, 65)
 	b.follow(b.call(message.BackupRequest{Op: message.BackupVerify}))
 	for _, n := range b.Nodes {
 		n.Crash()
@@ -368,7 +328,7 @@ func TestBackupVerdictOutlastsRestart(t *testing.T) {
 	}
 	b.RunFor(10 * time.Second)
 	b.client = b.NewClient("operator after the restart")
-	b.awaitProblem(t, health.BackupCorrupt, pack)
+	b.AwaitProblem(t, health.BackupCorrupt, pack)
 	if got := b.values(b.create().ID, "t"); !slices.Equal(got, []string{"first"}) {
 		t.Errorf("the next point has %q", got)
 	}

@@ -146,7 +146,7 @@ func TestBackupResumesWithinASegment(t *testing.T) {
 	b.suspend()
 	b.suspend() // it uploads nothing, so it gets a tombstone, and its part names the packs
 	b.RunFor(10 * time.Second)
-	if problem := b.reportedProblems(health.ObjectUnexplained); len(b.blobs("pack")) != 3 || problem != "" {
+	if problem := b.ReportedProblems(health.ObjectUnexplained); len(b.blobs("pack")) != 3 || problem != "" {
 		t.Fatalf("sweeps have left %q, and report %q", b.blobs("pack"), problem)
 	}
 	_ = b.store.Delete(t.Context(), b.blobs("pack")[0])
@@ -269,7 +269,7 @@ func TestBackupVerificationResumes(t *testing.T) {
 	b := newSlowBackup(t, packs)
 	b.create()
 	corrupt := b.blobs("pack")[packs-1]
-	flipStoredBit(t, b.store, corrupt, 65)
+	FlipStoredBit(t, b.store, corrupt, 65)
 	reads := 0
 	b.Objects.Latency = 200 * time.Millisecond
 	b.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
@@ -286,7 +286,7 @@ func TestBackupVerificationResumes(t *testing.T) {
 		}
 		b.restart(b.leader(wal.MetaGroup))
 	}
-	b.awaitProblem(t, health.BackupCorrupt, corrupt)
+	b.AwaitProblem(t, health.BackupCorrupt, corrupt)
 	const lostPerRestart = 16 + 3 // read ahead, and not saved yet
 	if reads > packs+2*lostPerRestart {
 		t.Errorf("%d reads of %d packs", reads, packs)

@@ -11,8 +11,8 @@ import (
 	"chronik/protocol/config"
 )
 
-// lakeTopics have a table in each cluster. No step of a cutover names a row, so none may leave a table.
-var lakeTopics = []string{"t", ledgerTopic}
+// topicsWithTables have a table in each cluster. No step of a cutover names a row, so none may leave a table.
+var topicsWithTables = []string{"t", ledgerTopic}
 
 type rowID struct {
 	partition int32
@@ -39,7 +39,7 @@ func (x *cutover) enableTables() {
 	}
 	for _, c := range x.both() {
 		client := c.NewClient("admin")
-		for _, topic := range lakeTopics {
+		for _, topic := range topicsWithTables {
 			req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
 				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
 					{Name: config.TableEnable, Value: new("true")}, {Name: config.TableInterval, Value: new("2000")}}}}}
@@ -85,7 +85,7 @@ func (x *cutover) rowsOf(c *Cluster, t *cluster.Table) rowSet {
 // awaitRows waits until the tables of a cluster's topics have the committed records, and all rows that were seen there.
 func (x *cutover) awaitRows(c *Cluster) {
 	want, client := maps.Clone(x.rows[c]), c.NewClient("reader")
-	for _, topic := range lakeTopics {
+	for _, topic := range topicsWithTables {
 		for p := range cutoverTopics[topic] {
 			for _, r := range client.ReadLog(topic, p).Committed() {
 				want[rowID{p, int64(r.Offset), string(r.Value)}] = true
@@ -94,7 +94,7 @@ func (x *cutover) awaitRows(c *Cluster) {
 	}
 	for end := x.Now + 2*time.Minute; x.Violation == nil; x.RunFor(time.Second) {
 		lacking, progress := maps.Clone(want), ""
-		for _, name := range lakeTopics {
+		for _, name := range topicsWithTables {
 			if topic := topicOf(c, name); topic != nil {
 				table := c.newestView().Image().Tables[topic.StoredAs()]
 				have := x.rowsOf(c, table)

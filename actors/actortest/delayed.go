@@ -38,7 +38,7 @@ func WatchDelay(w *Workload) *Delayed {
 	}
 	d := &Delayed{c: c, w: w, client: c.NewClient("delayed"), sent: map[int64]time.Duration{}}
 	keep := "0"
-	if c.Knobs.Tables != nil { // Lake compares the table with the log
+	if c.Knobs.Tables != nil { // TableChecker compares the table with the log
 		keep = "-1"
 	}
 	d.client.CreateTopicWith(delayedTopic, 1, int16(min(3, len(c.Nodes))), map[string]string{"cleanup.policy": "delete",
@@ -83,7 +83,7 @@ func (d *Delayed) fetch() {
 	req.MaxWaitMillis = 500
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: delayedTopic, Partitions: []kmsg.FetchRequestTopicPartition{
 		{FetchOffset: d.next, PartitionMaxBytes: 1 << 20, CurrentLeaderEpoch: -1}}}}
-	d.client.Ask(d.client.anyBroker(), req, func(resp kmsg.Response, err error) {
+	d.client.Ask(d.client.AnyBroker(), req, func(resp kmsg.Response, err error) {
 		if f, ok := resp.(*kmsg.FetchResponse); ok && err == nil && len(f.Topics) > 0 {
 			d.take(&f.Topics[0].Partitions[0])
 		}

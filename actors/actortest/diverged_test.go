@@ -26,7 +26,7 @@ func TestDivergedReplicaKeepsItsRecords(t *testing.T) {
 		t.Run(fmt.Sprint(x), func(t *testing.T) {
 			c := NewCluster(1, 3)
 			c.Knobs.FlushBytes, c.Knobs.KeepBytes = 2<<10, 2<<10
-			r := &lossClients{t: t, c: c, client: c.NewClient("admin")}
+			r := &lossClients{Scene: newScene(t, c, "admin")}
 			write := func(records int) {
 				want := len(r.acks) + records
 				r.paused = records == 0
@@ -39,7 +39,7 @@ func TestDivergedReplicaKeepsItsRecords(t *testing.T) {
 			one := c.Nodes[0]
 			two := c.Nodes[1]
 			three := c.Nodes[2]
-			r.restartAll()
+			r.RestartAll()
 			r.client.CreateTopic("t", 1, 3, func() { r.produce(c.NewClient("producer"), 0) })
 			write(3)
 			three.Crash()
@@ -66,7 +66,7 @@ func TestDivergedReplicaKeepsItsRecords(t *testing.T) {
 			for range 2 {
 				one.Crash()
 				one.Start()
-				r.await("the condition", diverged)
+				r.Await("the condition", diverged)
 				write(3)
 			}
 			// Neither the leader's log start nor a reassignment takes the records away, with or without a restart.
@@ -87,7 +87,7 @@ func TestDivergedReplicaKeepsItsRecords(t *testing.T) {
 			}
 			two.ask(t, message.CmdReassign, message.Reassign{Topics: []message.ReassignTopic{{Name: "t",
 				Partitions: []message.ReassignPartition{{Replicas: []int32{2, 3}}}}}})
-			r.await("the move", func() bool { return len(two.View().Image().Topics["t"].Partitions[0].Replicas) == 2 })
+			r.Await("the move", func() bool { return len(two.View().Image().Topics["t"].Partitions[0].Replicas) == 2 })
 			c.RunFor(10 * time.Second)
 			restart()
 			if !diverged() {
@@ -104,13 +104,13 @@ func TestDivergedReplicaKeepsItsRecords(t *testing.T) {
 			}
 			if x.later == 0 {
 				two.ask(t, message.CmdDeleteTopics, message.DeleteTopics{Topics: []message.TopicName{{Name: "t"}}})
-				r.await("the end of the condition", func() bool { return !diverged() })
+				r.Await("the end of the condition", func() bool { return !diverged() })
 				return
 			}
 			one.Crash()
 			one.Disk = memfs.NewMem()
 			one.Start()
-			r.await("full redundancy", func() bool { return (&Wiper{w: &Workload{c: c}}).Redundant() == "" })
+			r.Await("full redundancy", func() bool { return (&Wiper{w: &Workload{c: c}}).Redundant() == "" })
 		})
 	}
 }
@@ -125,7 +125,7 @@ func (r *lossClients) deleteAllRecords() {
 			done = done || (err == nil && resp.(*kmsg.DeleteRecordsResponse).Topics[0].Partitions[0].ErrorCode == 0)
 		})
 	}
-	r.await("DeleteRecords", func() bool { return done })
+	r.Await("DeleteRecords", func() bool { return done })
 }
 
 // The same, with a topic that only node 1 still knows.
@@ -138,16 +138,16 @@ func TestDivergedReplicaKeepsItsTopics(t *testing.T) {
 func divergeWithTopic(t *testing.T) {
 	c := NewCluster(1, 3)
 	c.Knobs.SnapshotEvery = 2
-	r := &lossClients{t: t, c: c, client: c.NewClient("admin")}
+	r := &lossClients{Scene: newScene(t, c, "admin")}
 	create := func(name string) {
 		done := false
 		r.client.CreateTopic(name, 1, 2, func() { done = true })
-		r.await(name, func() bool { return done })
+		r.Await(name, func() bool { return done })
 	}
 	one := c.Nodes[0]
 	two := c.Nodes[1]
 	three := c.Nodes[2]
-	r.restartAll()
+	r.RestartAll()
 	create("common")
 	c.RunFor(2 * time.Second)
 	three.Crash()

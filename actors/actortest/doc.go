@@ -17,6 +17,9 @@
 //
 //   - what is checked: invariants after every step (invariants.go) and the hash of the trace (hash.go)
 //
+//   - the steps of scripted tests (scene*.go), and their helpers for Iceberg tables (iceberg_tasks.go,
+//     iceberg_catalog.go). The tests of tables are in actors/objectstore/table/simtest.
+//
 // Package rig runs the replicas of some nodes without brokers, to test single packages.
 //
 // A step is one message handled by one actor, one packet delivered, or one timer fired. Where an actor
@@ -104,7 +107,7 @@
 //	  allowed
 //	a restore point with a manifest is and stays complete; no   backups.go, every second and at the end
 //	  offset is ahead of its data, transactions are whole
-//	a table has what a read_committed consumer reads, once;     lake.go, every second and at the end
+//	a table has what a read_committed consumer reads, once;     iceberg.go, every second and at the end
 //	  retention and compaction wait for it; snapshots have
 //	  their files, and unused files go
 //	a partition ends up where it was last moved                 mover.go, at the end

@@ -21,7 +21,7 @@ import (
 func coordinating(t *testing.T) (unequal, *Node) {
 	u := newUnequal(t, 3)
 	u.c.Knobs.Memory = 32 << 20
-	setOn(u.c.Nodes, "offsets.retention.check.interval.ms", "2000")
+	SetOn(u.c.Nodes, "offsets.retention.check.interval.ms", "2000")
 	u.begin(nil)
 	u.createInternalTopics()
 	u.lead(u.node("1"), group.TopicName, transaction.TopicName)
@@ -66,7 +66,7 @@ func TestIdleStateGivesWayOnlyIfAllowed(t *testing.T) {
 		t.Run(setting, func(t *testing.T) {
 			u, n := coordinating(t)
 			name := func(i int) string { return fmt.Sprintf("job-%d-%s", i, strings.Repeat("x", 32_000)) }
-			u.await("the first", func() bool { return c.create(u, n, "monthly") == 0 })
+			u.Await("the first", func() bool { return c.create(u, n, "monthly") == 0 })
 			made := 0
 			for ; made < 200 && c.create(u, n, name(made)) != int16(c.refusal); made++ {
 				if made == 112 {

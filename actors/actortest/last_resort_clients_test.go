@@ -3,12 +3,10 @@ package actortest
 import (
 	"fmt"
 	"slices"
-	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/cluster"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -16,11 +14,9 @@ import (
 
 // lossClients are the clients of topic "t" in runs that lose acknowledged records, which Workload would not accept.
 type lossClients struct {
-	t      *testing.T
-	c      *Cluster
-	client *Client
-	acks   []lossAck
-	sent   int
+	*Scene
+	acks []lossAck
+	sent int
 
 	paused, moving, electing bool
 }
@@ -31,32 +27,6 @@ type lossAck struct {
 	offset    int64
 	value     string
 	term      wal.Term
-}
-
-func (w *lossClients) await(what string, done func() bool) {
-	w.t.Helper()
-	for end := w.c.Now + 3*time.Minute; w.c.Violation != nil || !done(); w.c.RunFor(pause) {
-		if w.c.Violation != nil {
-			w.t.Fatal(w.c.Violation)
-		}
-		if w.c.Now > end {
-			w.t.Fatalf("timed out waiting for %s; %s\n%v", what, (&Wiper{w: &Workload{c: w.c}}).Redundant(),
-				w.c.Describe(2, 3, 4, 5))
-		}
-	}
-}
-
-// newest returns the newest metadata of a running node, or nil.
-func (w *lossClients) newest() (im *cluster.Image) {
-	for _, n := range w.c.Nodes {
-		if n.rolledBack && w.c.OnEvent == nil && !slices.Contains(w.c.brokers(), n) { // an outdated controller
-			continue
-		}
-		if v := n.View(); v != nil && (im == nil || v.Image().Index > im.Index) {
-			im = v.Image()
-		}
-	}
-	return im
 }
 
 // leader returns a node that believes that it leads a partition, the one with the highest term.
@@ -125,7 +95,7 @@ func (w *lossClients) move(partition int32) {
 	req.TimeoutMillis = 3000
 	req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: "t",
 		Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: partition, Replicas: replicas}}}}
-	w.client.Ask(w.client.anyBroker(), req, func(kmsg.Response, error) {})
+	w.client.Ask(w.client.AnyBroker(), req, func(kmsg.Response, error) {})
 }
 
 // elect asks for unclean elections of all partitions, as long as electing is set.
@@ -138,7 +108,7 @@ func (w *lossClients) elect() {
 	req.ElectionType = 1
 	req.TimeoutMillis = 2000
 	req.Topics = nil
-	w.client.Ask(w.client.anyBroker(), req, func(kmsg.Response, error) { w.c.After(5*pause, w.elect) })
+	w.client.Ask(w.client.AnyBroker(), req, func(kmsg.Response, error) { w.c.After(5*pause, w.elect) })
 }
 
 // awaitAcks waits until every partition has acknowledged another record.
@@ -146,7 +116,7 @@ func (w *lossClients) awaitAcks() {
 	w.t.Helper()
 	from := len(w.acks)
 	for p := range int32(partitions) {
-		w.await(fmt.Sprint("an acknowledgement of partition ", p), func() bool {
+		w.Await(fmt.Sprint("an acknowledgement of partition ", p), func() bool {
 			return slices.ContainsFunc(w.acks[from:], func(a lossAck) bool { return a.partition == p })
 		})
 	}
@@ -158,28 +128,15 @@ func (w *lossClients) settle(f *Faults) {
 	f.Stop()
 	w.paused = true
 	w.c.RunFor(lateFaults)
-	w.await("full redundancy", func() bool {
+	w.Await("full redundancy", func() bool {
 		return (&Wiper{w: &Workload{c: w.c}}).Redundant() == "" && w.c.Misplaced() == ""
 	})
 	w.c.RunFor(2 * time.Second)
 }
 
-// ask repeats a request until accept takes its response.
-func (w *lossClients) ask(addr func() string, req kmsg.Request, accept func(kmsg.Response) bool) {
-	w.t.Helper()
-	busy, done := false, false
-	w.await(kmsg.NameForKey(req.Key()), func() bool {
-		if !busy && !done {
-			busy = true
-			w.client.Ask(addr(), req, func(r kmsg.Response, err error) { busy, done = false, err == nil && accept(r) })
-		}
-		return done
-	})
-}
-
 func (w *lossClients) producerID() (id int64) {
 	req := kmsg.NewPtrInitProducerIDRequest()
-	w.ask(w.client.anyBroker, req, func(r kmsg.Response) bool {
+	w.Ask(w.client.AnyBroker, req, func(r kmsg.Response) bool {
 		id = r.(*kmsg.InitProducerIDResponse).ProducerID
 		return r.(*kmsg.InitProducerIDResponse).ErrorCode == 0
 	})
@@ -197,7 +154,7 @@ func (w *lossClients) read(partition int32) (values []string) {
 		{Partition: partition, PartitionMaxBytes: 1 << 24, CurrentLeaderEpoch: -1}}}}
 	leader := func() string { id, _ := w.leader(partition); return KafkaAddr(id) }
 	epoch := kafka.LeaderEpoch(0)
-	w.ask(leader, req, func(r kmsg.Response) bool {
+	w.Ask(leader, req, func(r kmsg.Response) bool {
 		p := r.(*kmsg.FetchResponse).Topics[0].Partitions[0]
 		for h, raw := range batch.Split(p.RecordBatches) {
 			for record, err := range batch.Records(raw) {

@@ -6,7 +6,6 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"testing/cryptotest"
 	"time"
@@ -14,8 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/suite"
-	"chronik/actors/metadata"
-	"chronik/actors/offline/recovery"
 	"chronik/protocol/kafka"
 	"chronik/wal/verify"
 	"chronik/wal/vfs/memfs"
@@ -46,12 +43,12 @@ func startLoss(t *testing.T, seed uint64, nodes int) (*lossClients, *Faults) {
 		n.Settings.ClusterSecret = "secret"
 		n.Start()
 	}
-	w := &lossClients{t: t, c: c, client: c.NewClient("admin")}
+	w := &lossClients{Scene: newScene(t, c, "admin")}
 	w.client.CreateTopic("t", partitions, 3, w.start)
-	w.await("the first records", func() bool { return len(w.acks) > 20 })
+	w.Await("the first records", func() bool { return len(w.acks) > 20 })
 	w.moving = true
 	f := NewFaults(c)
-	w.await("faults", func() bool { return f.Count >= 3+int(seed%8) })
+	w.Await("faults", func() bool { return f.Count >= 3+int(seed%8) })
 	return w, f
 }
 
@@ -68,8 +65,8 @@ func TestSimulationUncleanElection(t *testing.T) {
 		}
 		var lost []*Node
 		var first []kafka.NodeID
-		w.await("a node with the metadata", func() bool {
-			if im := w.newest(); im != nil && im.Topics["t"] != nil {
+		w.Await("a node with the metadata", func() bool {
+			if im := w.Newest(); im != nil && im.Topics["t"] != nil {
 				first = im.Topics["t"].Partitions[0].Replicas
 			}
 			return first != nil
@@ -81,7 +78,7 @@ func TestSimulationUncleanElection(t *testing.T) {
 		w.paused, w.electing = false, true
 		w.elect()
 		if more := f.Count + 10; !inSync {
-			w.await("faults during elections", func() bool { return f.Count >= more })
+			w.Await("faults during elections", func() bool { return f.Count >= more })
 		}
 		f.Stop()
 		c.RunFor(lateFaults)
@@ -91,13 +88,13 @@ func TestSimulationUncleanElection(t *testing.T) {
 		for _, n := range lost {
 			if c.Rand.IntN(3) == 0 {
 				n.Disk = memfs.NewMem()
-				n.Settings.LostDirectory = w.newest().Nodes[kafka.NodeID(n.ID)].Directory.String()
+				n.Settings.LostDirectory = w.Newest().Nodes[kafka.NodeID(n.ID)].Directory.String()
 			}
 			n.Return()
 		}
 		w.awaitAcks()
 		w.settle(f)
-		if inSync && w.newest().Topics["t"].Partitions[0].Revival == nil {
+		if inSync && w.Newest().Topics["t"].Partitions[0].Revival == nil {
 			t.Error("partition 0 had no unclean election")
 		}
 		w.verify(inSync)
@@ -130,7 +127,7 @@ func TestSimulationRecover(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		plan := recoverWithPowerCuts(t, survivor)
+		plan := RecoverWithPowerCuts(t, survivor)
 		survivor.Return()
 		for range 3 {
 			survivor.CrashAtDisk(1 + c.Rand.IntN(30))
@@ -162,9 +159,9 @@ func TestSimulationRecover(t *testing.T) {
 			n.Disk = memfs.NewMem()
 			n.Start()
 		}
-		w.await("all nodes", func() bool { return len(survivor.View().Image().Nodes) == len(c.Nodes) })
+		w.Await("all nodes", func() bool { return len(survivor.View().Image().Nodes) == len(c.Nodes) })
 		for p := range int32(partitions) {
-			w.await("three replicas", func() bool {
+			w.Await("three replicas", func() bool {
 				w.move(p)
 				c.RunFor(time.Second)
 				return len(survivor.View().Image().Topics["t"].Partitions[p].Replicas) == 3
@@ -174,35 +171,6 @@ func TestSimulationRecover(t *testing.T) {
 		w.settle(f)
 		w.verify(false)
 	})
-}
-
-// recoverWithPowerCuts interrupts the recovery at each disk operation in turn, until it has taken effect.
-func recoverWithPowerCuts(t *testing.T, n *Node) (plan *recovery.Plan) {
-	for allowed := 0; ; allowed++ {
-		n.Disk.Before = nil
-		next, err := recovery.Open(n.Disk, n.Settings.DataDir, nil)
-		if errors.Is(err, metadata.ErrAlone) && plan != nil {
-			return plan
-		} else if err != nil {
-			t.Fatal(err)
-		}
-		plan = next
-		left := allowed
-		n.Disk.Before = func(string, string) error {
-			left--
-			if left < 0 {
-				return syscall.EIO
-			}
-			return nil
-		}
-		err = plan.Apply()
-		_ = plan.Close()
-		n.Disk = n.Disk.Crash(n.world.Rand, 0.5)
-		n.Disk.Before = nil
-		if err == nil {
-			return plan
-		}
-	}
 }
 
 // refusing reports whether none of the nodes answers a client.
@@ -223,7 +191,7 @@ func (w *lossClients) refusing(nodes []*Node) bool {
 // acknowledged since a partition's last unclean election is at its offset. With lossless, so is everything else.
 func (w *lossClients) verify(lossless bool) {
 	w.t.Helper()
-	for _, p := range w.newest().Topics["t"].Partitions {
+	for _, p := range w.Newest().Topics["t"].Partitions {
 		values, seen := w.read(int32(p.Index)), map[string]bool{}
 		for offset, v := range values {
 			if seen[v] {
@@ -264,9 +232,9 @@ func (w *lossClients) verify(lossless bool) {
 func TestUncleanElectionAfterCorruption(t *testing.T) {
 	w, f := startLoss(t, 3, 3)
 	w.moving = false
-	w.await("segments", func() bool { return len(w.acks) > 600 })
+	w.Await("segments", func() bool { return len(w.acks) > 600 })
 	w.settle(f)
-	manifest := fmt.Sprintf("data/segments/%d/manifest", w.newest().Topics["t"].Partitions[0].Group)
+	manifest := fmt.Sprintf("data/segments/%d/manifest", w.Newest().Topics["t"].Partitions[0].Group)
 	for _, n := range w.c.Nodes[:2] {
 		n.CrashKeeping(1)
 		if _, ok := n.Disk.Flip(manifest, 20, 1); !ok {
@@ -281,7 +249,7 @@ func TestUncleanElectionAfterCorruption(t *testing.T) {
 	w.awaitAcks()
 	w.electing = false
 	w.settle(f)
-	for _, p := range w.newest().Topics["t"].Partitions {
+	for _, p := range w.Newest().Topics["t"].Partitions {
 		if (p.Revival != nil) != (p.Index == 0) {
 			t.Errorf("partition %d: unclean election %+v", p.Index, p.Revival)
 		}

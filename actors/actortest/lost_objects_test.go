@@ -1,9 +1,6 @@
 package actortest
 
 import (
-	"bytes"
-	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -22,80 +19,23 @@ import (
 	"chronik/wal/tier"
 )
 
-func (w *tieredCluster) offered(kind health.Kind, row remedy.Entry) (remedy.Remedy, bool) {
-	var all []remedy.Remedy
-	for _, n := range w.c.Nodes {
-		if n.Alive() {
-			for _, c := range n.Handle.Node.Health.Conditions.Of(kind) {
-				all = append(all, c.Remedies...)
-			}
-		}
-	}
-	return remedy.Find(all, row)
-}
-
-func (w *tieredCluster) awaitRemedy(kind health.Kind, row remedy.Entry) (step remedy.Remedy) {
-	w.t.Helper()
-	w.await("the advice "+row.Row().Name, func() (found bool) {
-		step, found = w.offered(kind, row)
-		return found
-	})
-	return step
-}
-
 // takeRemedy follows a row as soon as a condition advises it, and waits until that has ended.
 func (w *tieredCluster) takeRemedy(kind health.Kind, row remedy.Entry) {
 	w.t.Helper()
-	switch step := w.awaitRemedy(kind, row); row {
+	switch step := w.AwaitRemedy(kind, row); row {
 	case remedy.Trim:
 		offset, _ := strconv.ParseInt(step.Args[2], 10, 64)
-		w.trim(step.Args[0], offset)
+		w.Trim(step.Args[0], offset)
 	case remedy.TakeOverStore:
-		w.alterFence(message.FenceTakeOver)
+		w.AlterFence(message.FenceTakeOver)
 	case remedy.DetachStore:
-		w.alterFence(message.FenceDetach)
+		w.AlterFence(message.FenceDetach)
 	case remedy.DeleteObject, remedy.DeleteObjects:
-		w.loseObjects(slices.DeleteFunc(w.objects(), func(key string) bool { return !strings.HasPrefix(key, step.Args[0]) })...)
+		w.LoseObjects(slices.DeleteFunc(w.objects(), func(key string) bool { return !strings.HasPrefix(key, step.Args[0]) })...)
 	case remedy.StopUploads, remedy.DisableTiering:
-		w.setConfigs(step.Args[0], step.Command...)
+		w.SetConfigs(step.Args[0], step.Command...)
 	}
-	w.c.awaitProblem(w.t, kind, "")
-}
-
-// setConfigs applies the words of the form KEY=VALUE.
-func (w *tieredCluster) setConfigs(topic string, words ...string) {
-	w.t.Helper()
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic}
-	for _, word := range words {
-		if name, value, ok := strings.Cut(word, "="); ok {
-			resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
-		}
-	}
-	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
-	w.ask(func() string { return KafkaAddr(1) }, req, func(r kmsg.Response) bool {
-		return r.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode == 0
-	})
-}
-
-// loseObjects deletes objects at ObjectStoreURL, and returns the function that puts them back.
-func (w *tieredCluster) loseObjects(keys ...string) (putBack func()) {
-	s := w.c.Objects.At(ObjectStoreURL)
-	ctx := context.Background()
-	contents := map[string][]byte{}
-	for _, key := range keys {
-		content, err := s.Get(ctx, key, 1<<30)
-		if err = errors.Join(err, s.Delete(ctx, key)); err != nil {
-			w.t.Fatal(err)
-		}
-		contents[key] = content
-	}
-	return func() {
-		for key, content := range contents {
-			if err := s.Put(ctx, key, int64(len(content)), bytes.NewReader(content)); err != nil {
-				w.t.Fatal(err)
-			}
-		}
-	}
+	w.c.AwaitProblem(w.t, kind, "")
 }
 
 // tieredKeys returns the cluster's segment objects, or its pages of a level.
@@ -109,8 +49,8 @@ func (w *tieredCluster) tieredKeys(level int) []string {
 // withHistory returns a cluster, and the records of its topic a.
 func withHistory(t *testing.T, nodes, records int) (*tieredCluster, []string) {
 	w := newTieredCluster(t, nodes)
-	w.create("a", nodes)
-	w.fill("a", records)
+	w.CreateTiered("a", nodes)
+	w.Fill("a", records)
 	w.c.RunFor(time.Duration(records) * 100 * time.Millisecond)
 	return w, w.records("a")
 }
@@ -118,45 +58,45 @@ func withHistory(t *testing.T, nodes, records int) (*tieredCluster, []string) {
 func TestLostObjectsAreFoundWithoutAReader(t *testing.T) {
 	w, want := withHistory(t, 3, historySegments)
 	keys := w.tieredKeys(0)
-	first, second := w.loseObjects(keys[3]), w.loseObjects(keys[5], keys[19]) // below a page, and in a row of its own
-	w.c.awaitProblem(t, health.ObjectMissing, "(3)")
-	if step := w.awaitRemedy(health.ObjectMissing, remedy.Trim); !strings.Contains(step.Loss, "17 of these 20 may be intact") {
+	first, second := w.LoseObjects(keys[3]), w.LoseObjects(keys[5], keys[19]) // below a page, and in a row of its own
+	w.c.AwaitProblem(t, health.ObjectMissing, "(3)")
+	if step := w.AwaitRemedy(health.ObjectMissing, remedy.Trim); !strings.Contains(step.Loss, "17 of these 20 may be intact") {
 		t.Errorf("the advice is %s", step)
 	}
 	w.c.Objects.Down = true
-	runTogether(w)
-	w.expectCondition(health.ObjectMissing, true)
+	RunTogether(w)
+	w.ExpectCondition(health.ObjectMissing, true)
 	w.c.Objects.Down = false
 	second()
-	w.c.awaitProblem(t, health.ObjectMissing, "(1)")
-	if step := w.awaitRemedy(health.ObjectMissing, remedy.PutObjectBack); step.Args[0] != keys[3] {
+	w.c.AwaitProblem(t, health.ObjectMissing, "(1)")
+	if step := w.AwaitRemedy(health.ObjectMissing, remedy.PutObjectBack); step.Args[0] != keys[3] {
 		t.Errorf("the advice is %s", step)
 	}
 	first()
-	w.c.awaitProblem(t, health.ObjectMissing, "")
+	w.c.AwaitProblem(t, health.ObjectMissing, "")
 
-	w.loseObjects(keys[:6]...)
+	w.LoseObjects(keys[:6]...)
 	for _, n := range w.c.Nodes {
 		delete(n.Settings.Kafka, "object.store.sweep.interval.ms")
 	}
-	w.restartAll()
+	w.RestartAll()
 	w.takeRemedy(health.ObjectMissing, remedy.Trim)
 	w.expectRecords("a", want[6:])
 }
 
 func TestLostObjectsAreUploadedAgain(t *testing.T) {
 	w, _ := withHistory(t, 1, historySegments)
-	w.setConfigs("a", "local.retention.bytes=-2")
-	w.fill("a", 4)
+	w.SetConfigs("a", "local.retention.bytes=-2")
+	w.Fill("a", 4)
 	want, keys := w.records("a"), w.objects()
-	w.loseObjects(w.tieredKeys(1)[0], keys[len(keys)-1])
-	w.await("the page and the object", func() bool {
+	w.LoseObjects(w.tieredKeys(1)[0], keys[len(keys)-1])
+	w.Await("the page and the object", func() bool {
 		if step, found := w.offered(health.ObjectMissing, remedy.Trim); found {
 			t.Fatalf("no record is lost, but the advice is %s", step)
 		}
-		return slices.Equal(w.objects(), keys) && !w.has(health.ObjectMissing)
+		return slices.Equal(w.objects(), keys) && !w.HasCondition(health.ObjectMissing)
 	})
-	w.restartAll()
+	w.RestartAll()
 	w.expectRecords("a", want)
 }
 
@@ -167,24 +107,25 @@ func TestLostObjectsExcludeExpiredOnes(t *testing.T) {
 	w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
 		if !listed && op == objectstore.OpList && key == tier.Prefix {
 			listed = true
-			w.loseObjects(w.tieredKeys(0)[0])
+			w.LoseObjects(w.tieredKeys(0)[0])
 			w.c.Objects.Latency = time.Second
 		}
 		return nil
 	}
-	w.await("a listing", func() bool { return listed })
-	w.trim("a", 1)
-	if w.c.RunUntil(20*time.Second, func() bool { return w.has(health.ObjectMissing) }) {
-		t.Error(w.c.reportedProblems(health.ObjectMissing))
+	w.Await("a listing", func() bool { return listed })
+	w.Trim("a", 1)
+	if w.c.RunUntil(20*time.Second, func() bool { return w.HasCondition(health.ObjectMissing) }) {
+		t.Error(w.c.ReportedProblems(health.ObjectMissing))
 	}
 }
 
 // restoredCopy starts a node that restores the newest point. The original must not run any more.
 func (w *tieredCluster) restoredCopy() *tieredCluster {
 	from := w.c.Nodes[0]
-	x := &tieredCluster{newRestoreCluster(w.t, w.c.Seed+1, 1, w.c.Objects, fmt.Sprint("s3://simulated/", w.c.Seed)), w.sent}
+	x := &tieredCluster{newRestoreCluster(w.t, w.c.Seed+1, 1, w.c.Objects, fmt.Sprint("s3://simulated/", w.c.Seed))}
+	x.filled = w.filled
 	x.c.Nodes[0].Skew, x.c.Nodes[0].Settings.RestoreFrom = from.Skew+w.c.Now, from.Settings.ObjectStore
-	x.boot()
+	x.Boot()
 	return x
 }
 
@@ -193,7 +134,7 @@ func TestPointOutlivesTheSourceOfItsCluster(t *testing.T) {
 	if len(source.tieredKeys(2)) == 0 {
 		t.Fatal("there is no page of pages")
 	}
-	source.takePoint()
+	source.TakePoint()
 	source.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
 		if op == objectstore.OpPut && strings.HasPrefix(key, tier.Prefix) {
 			return objectstore.ErrUnavailable
@@ -202,64 +143,64 @@ func TestPointOutlivesTheSourceOfItsCluster(t *testing.T) {
 	}
 	w := source.restoredCopy()
 	w.expectRecords("a", want)
-	point := w.takePoint()
+	point := w.TakePoint()
 	w.c.Objects.Before = nil
 	w.c.RunFor(30 * time.Second)
-	w.awaitIndependence()
-	w.loseObjects(w.keys(ObjectStoreURL)...)
-	w.trim("a", -1) // now only the point needs the copies
-	runTogether(w)
-	if task := w.runBackupTask(message.BackupRequest{Op: message.BackupVerify}); task.Error != "" || len(task.Report.Problems) > 0 {
+	w.AwaitIndependence()
+	w.LoseObjects(w.keys(ObjectStoreURL)...)
+	w.Trim("a", -1) // now only the point needs the copies
+	RunTogether(w)
+	if task := w.RunBackupTask(message.BackupRequest{Op: message.BackupVerify}); task.Error != "" || len(task.Report.Problems) > 0 {
 		t.Fatalf("%s %+v", task.Error, task.Report)
 	}
 	w.restoredCopy().expectRecords("a", want)
 
-	w.restoreTopic("a", "b", time.Time{})
-	w.awaitIndependence()
-	w.runBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: point.ID})
-	runTogether(w)
+	w.RestoreTopic("a", "b", time.Time{})
+	w.AwaitIndependence()
+	w.RunBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: point.ID})
+	RunTogether(w)
 	w.expectRecords("b", want)
-	if keys := fmt.Sprint(w.keys(w.c.Nodes[0].Settings.ObjectStore)); strings.Contains(keys, w.newest().Topics["a"].ID.String()) {
+	if keys := fmt.Sprint(w.keys(w.c.Nodes[0].Settings.ObjectStore)); strings.Contains(keys, w.Newest().Topics["a"].ID.String()) {
 		t.Error("the copies outlast the point")
 	}
 }
 
 func TestLostObjectsOfTheSource(t *testing.T) {
 	source, want := withHistory(t, 1, 5)
-	source.takePoint()
+	source.TakePoint()
 	keys := source.tieredKeys(0)
-	source.loseObjects(keys[0])
+	source.LoseObjects(keys[0])
 	w := source.restoredCopy()
 	w.takeRemedy(health.ObjectUnreadable, remedy.Trim)
-	w.awaitIndependence()
+	w.AwaitIndependence()
 	w.expectRecords("a", want[1:])
 }
 
 // A reader has missed an object of the source, which the leader copies before the source is deleted.
 func TestLostObjectsExcludeCopiedOnes(t *testing.T) {
 	source, want := withHistory(t, 1, 5)
-	source.takePoint()
-	putBack := source.loseObjects(source.tieredKeys(0)[0])
+	source.TakePoint()
+	putBack := source.LoseObjects(source.tieredKeys(0)[0])
 	w := source.restoredCopy()
-	w.awaitRemedy(health.ObjectUnreadable, remedy.PutObjectBack)
+	w.AwaitRemedy(health.ObjectUnreadable, remedy.PutObjectBack)
 	req := kmsg.NewPtrFetchRequest()
 	req.Version, req.MaxWaitMillis = 11, 500
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: "a", Partitions: []kmsg.FetchRequestTopicPartition{
 		{PartitionMaxBytes: 1 << 20, CurrentLeaderEpoch: -1}}}}
-	w.ask(func() string { return KafkaAddr(1) }, req, func(kmsg.Response) bool { return true })
-	w.c.awaitProblem(t, health.ObjectUnreadable, "readers of a-0")
+	w.Ask(func() string { return KafkaAddr(1) }, req, func(kmsg.Response) bool { return true })
+	w.c.AwaitProblem(t, health.ObjectUnreadable, "readers of a-0")
 	putBack()
-	w.awaitIndependence()
-	w.loseObjects(w.keys(ObjectStoreURL)...)
-	w.c.awaitProblem(t, health.ObjectUnreadable, "")
+	w.AwaitIndependence()
+	w.LoseObjects(w.keys(ObjectStoreURL)...)
+	w.c.AwaitProblem(t, health.ObjectUnreadable, "")
 	w.expectRecords("a", want)
 }
 
 func TestStoreRemediesAfterARollback(t *testing.T) {
 	original, want := withHistory(t, 1, 3)
 	w := original.clone()
-	original.fill("a", 2)
-	w.boot()
+	original.Fill("a", 2)
+	w.Boot()
 	w.takeRemedy(health.PrefixFenced, remedy.TakeOverStore)
 	w.takeRemedy(health.ObjectUnexplained, remedy.DeleteObject)
 	w.expectRecords("a", want)
@@ -271,19 +212,19 @@ func TestStoreRemediesForAHeldAdoption(t *testing.T) {
 		n := w.c.Nodes[0]
 		n.Leave()
 		w.c.RunFor(5 * time.Second)
-		w.fill("a", 3)
+		w.Fill("a", 3)
 		for _, n := range w.c.Nodes {
 			n.Leave()
 		}
-		recoverWithPowerCuts(t, n)
+		RecoverWithPowerCuts(t, n)
 		w.c.Objects.Down = true
 		n.Return()
-		runTogether(w)
+		RunTogether(w)
 		im := n.View().Image()
 		im.Levels = maps.Clone(im.Levels)
 		im.Levels[cluster.ChronikVersion] = int16(level)
 		w.takeRemedy(health.ObjectUnreadable, row)
-		w.fill("a", 1)
+		w.Fill("a", 1)
 		w.c.Objects.Down = false
 		if row == remedy.DisableTiering {
 			want = want[2:]

@@ -93,14 +93,14 @@ func (c matrixCell) run(t *testing.T, f *matrixFixture, seed uint64) {
 	}
 	r.offsetsLost, r.mayHang = false, false
 	if !isLocalFile(c.name) {
-		id := r.takePoint().ID
-		task := r.runBackupTask(message.BackupRequest{Op: message.BackupVerify, Point: id})
+		id := r.TakePoint().ID
+		task := r.RunBackupTask(message.BackupRequest{Op: message.BackupVerify, Point: id})
 		if task.Error != "" || len(task.Report.Problems) > 0 {
 			t.Fatalf("a new restore point: %s %+v", task.Error, task.Report)
 		}
 	}
 	if len(r.c.Nodes) == 1 {
-		r.restartAll()
+		r.RestartAll()
 	}
 	r.resolve()
 	r.checkDisk()
@@ -225,17 +225,17 @@ func (r *matrixRun) follow(x matrixReport) {
 	case says("--restore-at ID"):
 		x.node.Settings.RestorePoint, r.data = r.f.points[0].id, r.f.points[0].clone()
 	case says("take-over-store"):
-		(&tieredCluster{lossClients: r.lossClients}).alterFence(message.FenceTakeOver)
+		(&tieredCluster{lossClients: r.lossClients}).AlterFence(message.FenceTakeOver)
 	case says("create the missing object here"):
 		r.put(name, []byte("anything"))
 	case says("backup delete "+path.Base(name)) && !says("backup create"):
-		r.runBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: path.Base(name)})
+		r.RunBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: path.Base(name)})
 	case x.Subject != "" && says("backup delete "+x.Subject) && strings.HasPrefix(name, "backups/"):
-		r.takePoint()
-		r.runBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: x.Subject})
+		r.TakePoint()
+		r.RunBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: x.Subject})
 	case says("put back what `chronik-server backup verify"):
 		r.put(name, r.f.stored[name])
-		r.runBackupTask(message.BackupRequest{Op: message.BackupVerify, Point: x.Subject})
+		r.RunBackupTask(message.BackupRequest{Op: message.BackupVerify, Point: x.Subject})
 	case says("put the object back"), says(" back from an older version"),
 		says("copy it from another node or from a backup"):
 		r.put(name, r.f.stored[name])
@@ -291,7 +291,7 @@ func (r *matrixRun) checkDisk() {
 		if x.topic == "tiered" { // consumers have read these from the store
 			continue
 		}
-		got := held.records[r.newest().Topics[x.topic].Partitions[0].Group][x.offset].value
+		got := held.records[r.Newest().Topics[x.topic].Partitions[0].Group][x.offset].value
 		if !x.optional && got != fmt.Sprint(x.key, "=", x.value) {
 			r.t.Fatalf("%s, offset %d: the disk has %.30q", x.topic, x.offset, got)
 		}

@@ -46,18 +46,18 @@ func (r *matrixRun) createTopics() {
 	for _, topic := range matrixTopics {
 		created := false
 		r.client.CreateTopicWith(topic, 1, int16(len(r.c.Nodes)), configs[topic], func() { created = true })
-		r.await(topic, func() bool { return created && r.newest().Topics[topic] != nil })
+		r.Await(topic, func() bool { return created && r.Newest().Topics[topic] != nil })
 	}
 	for kind := range int8(2) {
-		r.ask(r.leaderAddr("plain"), &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "m", CoordinatorType: kind},
+		r.Ask(r.leaderAddr("plain"), &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "m", CoordinatorType: kind},
 			func(a kmsg.Response) bool { return a.(*kmsg.FindCoordinatorResponse).ErrorCode == 0 })
 	}
 }
 
 func (r *matrixRun) leaderAddr(topic string) func() string {
 	return func() string {
-		if im := r.newest(); im != nil && im.Topics[topic] != nil {
-			addr, _ := r.leaderOf(im.Topics[topic].Partitions[0])
+		if im := r.Newest(); im != nil && im.Topics[topic] != nil {
+			addr, _ := r.LeaderOf(im.Topics[topic].Partitions[0])
 			return addr
 		}
 		return KafkaAddr(1)
@@ -74,13 +74,13 @@ func (r *matrixRun) writeRound() {
 	r.write("table", "again", 0, nil)
 	r.write("tiered", "large", 300, nil)
 	r.transact(round%2 == 0)
-	r.ask(r.leaderAddr(group.TopicName), &kmsg.OffsetCommitRequest{Version: 5, Group: "m", Generation: -1,
+	r.Ask(r.leaderAddr(group.TopicName), &kmsg.OffsetCommitRequest{Version: 5, Group: "m", Generation: -1,
 		Topics: []kmsg.OffsetCommitRequestTopic{{Topic: "plain",
 			Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: int64(round)}}}}},
 		func(a kmsg.Response) bool {
 			return a.(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode == 0
 		})
-	r.ask(r.leaderAddr("plain"), &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+	r.Ask(r.leaderAddr("plain"), &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "plain",
 		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: roundConfig, Value: new(fmt.Sprint(round))}}}}},
 		func(a kmsg.Response) bool {
@@ -101,7 +101,7 @@ func (r *matrixRun) write(topic, key string, padding int, p *batch.Producer) {
 	raw := batch.Build(batch.Params{Producer: p, Transactional: x.transactional},
 		[]batch.Record{{Timestamp: now, Key: []byte(key), Value: []byte(x.value)}})
 	req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: raw}}}}
-	r.ask(r.leaderAddr(topic), req, func(resp kmsg.Response) bool {
+	r.Ask(r.leaderAddr(topic), req, func(resp kmsg.Response) bool {
 		a := resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 		x.offset = a.BaseOffset
 		return a.ErrorCode == 0
@@ -117,16 +117,16 @@ func (r *matrixRun) write(topic, key string, padding int, p *batch.Producer) {
 func (r *matrixRun) transact(commit bool) {
 	coordinator := r.leaderAddr(transaction.TopicName)
 	var p *kmsg.InitProducerIDResponse
-	r.ask(coordinator, &kmsg.InitProducerIDRequest{TransactionalID: new("m"), TransactionTimeoutMillis: 60_000},
+	r.Ask(coordinator, &kmsg.InitProducerIDRequest{TransactionalID: new("m"), TransactionTimeoutMillis: 60_000},
 		func(a kmsg.Response) bool { p = a.(*kmsg.InitProducerIDResponse); return p.ErrorCode == 0 })
-	r.ask(coordinator, &kmsg.AddPartitionsToTxnRequest{TransactionalID: "m", ProducerID: p.ProducerID,
+	r.Ask(coordinator, &kmsg.AddPartitionsToTxnRequest{TransactionalID: "m", ProducerID: p.ProducerID,
 		ProducerEpoch: p.ProducerEpoch, Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "txn", Partitions: []int32{0}}}},
 		func(a kmsg.Response) bool {
 			return a.(*kmsg.AddPartitionsToTxnResponse).Topics[0].Partitions[0].ErrorCode == 0
 		})
 	r.write("txn", "large", 300, &batch.Producer{ID: kafka.ProducerID(p.ProducerID), Epoch: kafka.ProducerEpoch(p.ProducerEpoch)})
 	r.data.records[len(r.data.records)-1].aborted = !commit
-	r.ask(coordinator, &kmsg.EndTxnRequest{TransactionalID: "m", ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch,
+	r.Ask(coordinator, &kmsg.EndTxnRequest{TransactionalID: "m", ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch,
 		Commit: commit}, func(a kmsg.Response) bool { return a.(*kmsg.EndTxnResponse).ErrorCode == 0 })
 }
 
@@ -161,7 +161,7 @@ func (r *matrixRun) unreadable() (what []string) {
 	} else if got := a.Topics[0].Partitions[0].Offset; got != int64(r.data.round) && !r.offsetsLost {
 		r.t.Fatalf("the committed offset is %d, expected %d", got, r.data.round)
 	}
-	if len(what) == 0 && r.newest().Topics["plain"].Configs[roundConfig] != fmt.Sprint(r.data.round) && !r.metadataLost {
+	if len(what) == 0 && r.Newest().Topics["plain"].Configs[roundConfig] != fmt.Sprint(r.data.round) && !r.metadataLost {
 		what = append(what, "the newest config")
 	}
 	return what

@@ -121,7 +121,7 @@ var matrixFixtures = map[string]func(*testing.T) *matrixFixture{
 			}
 			return nil
 		}
-		r.takePoint()
+		r.TakePoint()
 		return &f
 	},
 	// A point has failed after it saved progress.
@@ -136,29 +136,29 @@ var matrixFixtures = map[string]func(*testing.T) *matrixFixture{
 	"deleting": func(t *testing.T) *matrixFixture {
 		r := fillMatrix(t, 1)
 		scratch := &tieredCluster{lossClients: r.lossClients}
-		scratch.create("scratch", 1)
-		scratch.fill("scratch", 3)
-		id := r.takePoint().ID
+		scratch.CreateTiered("scratch", 1)
+		scratch.Fill("scratch", 3)
+		id := r.TakePoint().ID
 		r.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
 			if op == objectstore.OpDelete && (strings.HasPrefix(key, "segments/") || strings.Contains(key, "/data/")) {
 				return objectstore.ErrDenied
 			}
 			return nil
 		}
-		r.runBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: id})
+		r.RunBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: id})
 		r.victim().ask(t, message.CmdDeleteTopics, message.DeleteTopics{Topics: []message.TopicName{{Name: "scratch"}}})
 		r.c.RunFor(10 * time.Second)
 		return r.freeze()
 	},
 	"corrupt-point": func(t *testing.T) *matrixFixture {
 		r := fillMatrix(t, 1)
-		id := r.takePoint().ID
+		id := r.TakePoint().ID
 		for _, key := range r.keys(ObjectStoreURL) {
 			if strings.Contains(key, id+"/catalog-") {
-				flipStoredBit(t, r.c.Objects.At(ObjectStoreURL), key, 20)
+				FlipStoredBit(t, r.c.Objects.At(ObjectStoreURL), key, 20)
 			}
 		}
-		r.runBackupTask(message.BackupRequest{Op: message.BackupVerify, Point: id})
+		r.RunBackupTask(message.BackupRequest{Op: message.BackupVerify, Point: id})
 		return r.freeze()
 	},
 	"fenced": func(t *testing.T) *matrixFixture {
@@ -168,7 +168,7 @@ var matrixFixtures = map[string]func(*testing.T) *matrixFixture{
 		n.Crash()
 		r.c.OnEvent, n.Disk, r.f.troubled = nil, old, true // the invariants do not allow a whole cluster to go back
 		n.Start()
-		r.c.awaitProblem(t, health.PrefixFenced, ObjectStoreURL)
+		r.c.AwaitProblem(t, health.PrefixFenced, ObjectStoreURL)
 		r.c.RunFor(time.Second)
 		return r.freeze()
 	},
@@ -226,12 +226,12 @@ func fillMatrix(t *testing.T, nodes int) *matrixRun {
 		t.Fatal(err)
 	}
 	r := newMatrixRun(t, &matrixFixture{versions: map[string][][]byte{}}, seed, nodes, ObjectStoreURL)
-	r.restartAll()
+	r.RestartAll()
 	r.remember()
 	r.createTopics()
 	for range 2 {
 		r.rounds(10)
-		r.f.points = append(r.f.points, matrixPoint{r.takePoint().ID, r.data.clone()})
+		r.f.points = append(r.f.points, matrixPoint{r.TakePoint().ID, r.data.clone()})
 	}
 	return r
 }
@@ -247,7 +247,7 @@ func (r *matrixRun) rounds(n int) {
 // last ones leaves several log files in use.
 func (r *matrixRun) finish() *matrixFixture {
 	r.rounds(2)
-	r.await("a kept file that is not drained yet", func() bool {
+	r.Await("a kept file that is not drained yet", func() bool {
 		r.victim().Crash()
 		r.victim().Start()
 		r.rounds(2)
@@ -324,7 +324,7 @@ func (r *matrixRun) put(name string, b []byte) {
 
 // secure takes the steps of `cluster secure`.
 func (r *matrixRun) secure() *matrixFixture {
-	certificate, key, err := provision.NewCA(r.newest().ClusterID, Epoch)
+	certificate, key, err := provision.NewCA(r.Newest().ClusterID, Epoch)
 	r.must(err)
 	enable := message.EnableSecurity{Setup: provision.Setup{Certificate: certificate, Key: key, Administrator: "admin"}}
 	for _, n := range r.c.Nodes {
@@ -336,12 +336,12 @@ func (r *matrixRun) secure() *matrixFixture {
 		}
 		enable.Nodes = append(enable.Nodes, kafka.NodeID(n.ID))
 	}
-	r.restartAll()
-	r.await("security", func() bool {
+	r.RestartAll()
+	r.Await("security", func() bool {
 		if r.victim().Handle.Node.Metadata() != nil {
 			r.victim().ask(r.t, message.CmdEnableSecurity, enable)
 		}
-		return r.newest().Security != nil
+		return r.Newest().Security != nil
 	})
 	r.c.RunFor(2 * time.Second)
 	r.f.secured = true

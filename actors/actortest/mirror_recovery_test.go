@@ -36,7 +36,7 @@ func newGappedMirror(t *testing.T, nodes int) *lossClients {
 	n := w.c.Nodes[0].Handle.Node
 	n.Runtime.System.Root.Send(n.Metadata(),
 		&message.MetaCommand{Kind: message.CmdAlterLink, Body: body, Deadline: n.Env.Clock.Now().Add(time.Minute)})
-	w.await("the mirror", func() bool { return w.newest().Topics["t"] != nil })
+	w.Await("the mirror", func() bool { return w.Newest().Topics["t"] != nil })
 	m := message.AppendMirrored{LogStart: 1000, SkipTo: 1210, Synced: 1}
 	for offset := kafka.Offset(1000); offset <= 1200; offset += 5 {
 		raw := batch.Build(batch.Params{Producer: &batch.Producer{ID: 1}, Transactional: offset == 1200},
@@ -52,8 +52,8 @@ func newGappedMirror(t *testing.T, nodes int) *lossClients {
 }
 
 func (w *lossClients) served(topic string) *servedLog {
-	w.await(topic, func() bool { return w.newest() != nil && w.newest().Topics[topic] != nil })
-	return w.readCommitted(topic, w.newest().Topics[topic].Partitions[0])
+	w.Await(topic, func() bool { return w.Newest() != nil && w.Newest().Topics[topic] != nil })
+	return w.readCommitted(topic, w.Newest().Topics[topic].Partitions[0])
 }
 
 func (w *lossClients) appendMirrored(m message.AppendMirrored) {
@@ -62,7 +62,7 @@ func (w *lossClients) appendMirrored(m message.AppendMirrored) {
 	id, term := w.leader(0)
 	n := w.c.Nodes[id-1].Handle.Node
 	m.Epoch, m.Generation = kafka.LeaderEpoch(term), 1
-	n.Runtime.System.Root.Send(n.View.Replica(w.newest().Topics["t"].Partitions[0].Group), &m)
+	n.Runtime.System.Root.Send(n.View.Replica(w.Newest().Topics["t"].Partitions[0].Group), &m)
 	w.c.RunFor(time.Second)
 }
 
@@ -94,8 +94,8 @@ func (w *lossClients) expectWrite(topic string, want kerror.Code) {
 func TestRestoreGappedMirror(t *testing.T) {
 	l := &lostCluster{lossClients: newGappedMirror(t, 3)}
 	want := l.served("t")
-	l.idle = l.takePoint()
-	l.restoreTopic("t", "copy", time.Time{})
+	l.idle = l.TakePoint()
+	l.RestoreTopic("t", "copy", time.Time{})
 	l.expectServed("copy", want, 1211, 1211)
 	l.expectWrite("copy", kerror.None)
 
@@ -112,7 +112,7 @@ func TestRepairGappedMirror(t *testing.T) {
 	for _, file := range []string{"manifest", "*.log"} {
 		w := newGappedMirror(t, 1)
 		want, r := w.served("t"), &repairRun{lossClients: w, n: w.c.Nodes[0]}
-		name := r.files(fmt.Sprintf("segments/%d/%s", w.newest().Topics["t"].Partitions[0].Group, file))[0]
+		name := r.files(fmt.Sprintf("segments/%d/%s", w.Newest().Topics["t"].Partitions[0].Group, file))[0]
 		r.n.CrashKeeping(1)
 		r.rewrite(r.n.Disk, name, 100, 110)
 		lossless := file == "manifest"
@@ -142,12 +142,12 @@ func TestRepairKeepsMirrorReadOnly(t *testing.T) {
 		len(got.records) > len(want.records) || !reflect.DeepEqual(got.records, want.records[:len(got.records)]) { // the rest was in the log
 		t.Fatalf("the repaired topic has %+v", got)
 	}
-	w.await("the finding", func() bool { return len(r.n.Handle.Node.Health.Conditions.Of(health.MirrorUnlinked)) > 0 })
+	w.Await("the finding", func() bool { return len(r.n.Handle.Node.Health.Conditions.Of(health.MirrorUnlinked)) > 0 })
 	w.expectWrite("t", kerror.PolicyViolation)
 	if _, err := AwaitCall(w.client, admincall.LinkPromote, admincall.LinkPromoteRequest{Name: "recovered", Force: true}); err != nil {
 		t.Fatal(err)
 	}
-	w.await("the promotion", func() bool { return w.newest().Topics["t"].Mirror.State == cluster.Promoted })
+	w.Await("the promotion", func() bool { return w.Newest().Topics["t"].Mirror.State == cluster.Promoted })
 	w.expectWrite("t", kerror.None)
 }
 
@@ -161,29 +161,29 @@ func TestLogAheadOfMetadata(t *testing.T) {
 		{cluster.Mirror{State: cluster.Promoting, Generation: 1}, health.MirrorStopped},
 	} {
 		w := newGappedMirror(t, 1)
-		n, topic := w.c.Nodes[0].Handle.Node, w.newest().Topics["t"]
+		n, topic := w.c.Nodes[0].Handle.Node, w.Newest().Topics["t"]
 		for _, m := range []*cluster.Mirror{&c.logged, topic.Mirror} {
 			n.Runtime.System.Root.Send(n.View.Replica(topic.Partitions[0].Group), &message.MirrorChanged{Mirror: m})
 			w.c.RunFor(time.Second)
 		}
-		w.await("the finding", func() bool { return len(n.Health.Conditions.Of(c.finding)) > 0 })
+		w.Await("the finding", func() bool { return len(n.Health.Conditions.Of(c.finding)) > 0 })
 		if _, err := AwaitCall(w.client, admincall.LinkPromote, admincall.LinkPromoteRequest{Name: "l", Force: true}); err != nil {
 			t.Fatal(err)
 		}
-		w.await("the promotion", func() bool { return w.newest().Topics["t"].Mirror.State == cluster.Promoted })
+		w.Await("the promotion", func() bool { return w.Newest().Topics["t"].Mirror.State == cluster.Promoted })
 		w.expectWrite("t", kerror.None)
 	}
 }
 
 func TestPartialRestoreStopsMirror(t *testing.T) {
 	l := &lostCluster{lossClients: newGappedMirror(t, 1)}
-	l.idle = l.takePoint()
-	pieces := l.rows(l.idle)[restorepoint.PartitionID{Topic: l.newest().Topics["t"].StoredAs()}].Pieces
+	l.idle = l.TakePoint()
+	pieces := l.rows(l.idle)[restorepoint.PartitionID{Topic: l.Newest().Topics["t"].StoredAs()}].Pieces
 	last := pieces[len(pieces)-1]
-	flipStoredBit(t, l.c.Objects.At(ObjectStoreURL), last.Key, last.At+65)
+	FlipStoredBit(t, l.c.Objects.At(ObjectStoreURL), last.Key, last.At+65)
 	w := l.successor(1, l.idle)
 	w.c.Nodes[0].Settings.RestorePartial = true
 	w.c.StartNodes()
 	w.c.RunFor(20 * time.Second)
-	w.c.awaitProblem(t, health.MirrorStopped, "restored without")
+	w.c.AwaitProblem(t, health.MirrorStopped, "restored without")
 }

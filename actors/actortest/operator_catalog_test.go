@@ -17,7 +17,7 @@ func (o *operator) useCatalog(s *site) {
 		if r.Method != http.MethodGet && (s.paused || s.fenced) {
 			s.c.Fail("a copy changes the outside catalog (paused: %v, fenced: %v): %s %s", s.paused, s.fenced, r.Method, r.URL)
 		}
-		return o.outside.exchange(r)
+		return o.outside.Exchange(r)
 	}
 	for _, n := range s.c.Nodes {
 		n.Settings.Kafka["iceberg.catalog.uri"], n.Exchange = "http://catalog.invalid", exchange
@@ -26,24 +26,24 @@ func (o *operator) useCatalog(s *site) {
 
 func (s *site) publishTables() {
 	s.paused = false
-	s.await("the end of the pause", func() bool {
-		s.runningBroker().ask(s.t, message.CmdPublishTables, message.PublishTables{Store: s.url()})
-		return !s.newest().PublishingPaused(s.url())
+	s.Await("the end of the pause", func() bool {
+		s.RunningBroker().ask(s.t, message.CmdPublishTables, message.PublishTables{Store: s.url()})
+		return !s.Newest().PublishingPaused(s.url())
 	})
 }
 
 // runOnCopiedStore is a drill with copies of the disks and of the store, in which the operator forgets to remove the catalog.
 func (o *operator) runOnCopiedStore() bool {
 	o.copyDisks()
-	o.owner().copyObjects("")
-	s := o.startSnapshot(copiedStoreURL)
+	o.owner().CopyObjects("")
+	s := o.startSnapshot(CopiedStoreURL)
 	s.protected = false
-	if s.has(health.PrefixFenced) {
-		s.alterFence(message.FenceTakeOver)
+	if s.HasCondition(health.PrefixFenced) {
+		s.AlterFence(message.FenceTakeOver)
 	}
 	o.write(s)
 	s.c.RunFor(2 * time.Second)
 	o.stop(s)
-	delete(o.stores.stores, copiedStoreURL)
+	delete(o.stores.stores, CopiedStoreURL)
 	return true
 }

@@ -20,8 +20,8 @@ type diskSnapshot struct {
 
 type savedPoint struct {
 	*dataModel
-	id   string
-	lake lakeModel
+	id      string
+	iceberg tableModels
 	// tableOf has the directories of the topics' tables.
 	tableOf map[string]string
 }
@@ -56,8 +56,8 @@ func (o *operator) startSnapshot(url string) *site {
 		n.Settings.ObjectStore = url
 	}
 	s.protected = false
-	s.paused = s.paused || url == copiedStoreURL
-	s.boot()
+	s.paused = s.paused || url == CopiedStoreURL
+	s.Boot()
 	s.awaitRedundancy()
 	s.c.RunFor(announceTime)
 	s.protected = true
@@ -67,10 +67,10 @@ func (o *operator) startSnapshot(url string) *site {
 // claimPrefix follows doctor's advice if the cluster that is to continue is fenced.
 func (o *operator) claimPrefix() {
 	s := o.owner()
-	if s.has(health.PrefixFenced) {
-		s.alterFence(message.FenceTakeOver)
+	if s.HasCondition(health.PrefixFenced) {
+		s.AlterFence(message.FenceTakeOver)
 	}
-	s.awaitWritable()
+	s.AwaitWritable()
 }
 
 // rollBack puts the copied disks back, and restores the topics that they lack, before or after the takeover.
@@ -116,7 +116,7 @@ func (o *operator) detachClone() bool {
 		return false
 	}
 	o.sites[1].protected = false
-	o.sites[1].alterFence(message.FenceDetach)
+	o.sites[1].AlterFence(message.FenceDetach)
 	return true
 }
 
@@ -129,8 +129,8 @@ func (o *operator) promoteClone() bool {
 	s := o.owner()
 	s.c.RunFor(announceTime) // a node that has just started does not know the owner yet
 	s.fenced = false
-	s.alterFence(message.FenceTakeOver)
-	s.awaitWritable()
+	s.AlterFence(message.FenceTakeOver)
+	s.AwaitWritable()
 	s.c.RunFor(announceTime)
 	s.protected, o.sites[1].fenced = true, true
 	return true
@@ -141,20 +141,20 @@ func (o *operator) removeClone() bool {
 		return false
 	}
 	clone := o.sites[1]
-	clone.restartAll()
+	clone.RestartAll()
 	o.checkSite(clone)
 	o.stop(clone)
 	if clone.protected {
-		o.owner().alterFence(message.FenceTakeOver)
+		o.owner().AlterFence(message.FenceTakeOver)
 	}
-	o.owner().awaitWritable()
+	o.owner().AwaitWritable()
 	return true
 }
 
 // backup repeats a command that a change of the metadata leader has ended.
 func (o *operator) backup(r message.BackupRequest) admincall.BackupTask {
 	for {
-		if task := o.owner().runBackupTask(r); !task.Deposed {
+		if task := o.owner().RunBackupTask(r); !task.Deposed {
 			return task
 		}
 	}
@@ -162,7 +162,7 @@ func (o *operator) backup(r message.BackupRequest) admincall.BackupTask {
 
 func (o *operator) takePoint() bool {
 	s := o.owner()
-	s.awaitWritable()
+	s.AwaitWritable()
 	o.busy(s)
 	task := o.backup(message.BackupRequest{Op: message.BackupCreate, Full: o.rand.IntN(4) == 0})
 	if len(task.Points) == 0 || (task.Error != "" && len(s.missing) == 0) {
@@ -170,7 +170,7 @@ func (o *operator) takePoint() bool {
 	}
 	o.t.Log("   ", task.Points[0].ID, task.Points[0].Lacks)
 	if len(task.Points[0].Lacks) == 0 {
-		p := savedPoint{s.dataModel.clone(), task.Points[0].ID, o.lake.clone(), s.tableDirs()}
+		p := savedPoint{s.dataModel.clone(), task.Points[0].ID, o.iceberg.clone(), s.tableDirs()}
 		p.softDeleted = nil
 		p.missing, o.points = nil, append(o.points, p)
 	}
@@ -227,14 +227,14 @@ func (o *operator) restoreCluster() bool {
 		n.Settings.RestoreBrokers = len(s.c.brokers())
 		delete(n.Settings.Kafka, "log.retention.ms")
 	}
-	s.boot()
-	s.awaitWritable()
+	s.Boot()
+	s.AwaitWritable()
 	o.checkSite(s)
 	o.expectRestoredTables(p)
 	for _, n := range s.c.Nodes {
 		n.Settings.RestoreFrom, n.Settings.RestorePoint = "", ""
 		useCommonFile(n)
 	}
-	s.restartAll()
+	s.RestartAll()
 	return true
 }

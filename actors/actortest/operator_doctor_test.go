@@ -89,13 +89,13 @@ func (o *operator) follow(r remedy.Remedy) bool {
 	case r.Is(remedy.RemoveDeadNode):
 		s.changeNode(node(), message.SetNodeState{Removing: new(true), Force: true}, func(row *cluster.Node) bool { return row == nil })
 	case r.Is(remedy.Trim) && s.topics[r.Args[0]] != nil: // a finding outlasts its topic by a few seconds
-		s.restartAll() // a cache may still serve the records of a missing object
+		s.RestartAll() // a cache may still serve the records of a missing object
 		o.checkTopic(s, r.Args[0])
-		s.trim(r.Args[0], int64(number(2)))
+		s.Trim(r.Args[0], int64(number(2)))
 	case r.Is(remedy.PublishTables):
 		s.publishTables()
 	case r.Is(remedy.ReplaceEntry):
-		s.runningBroker().ask(o.t, message.CmdPublishTables, message.PublishTables{Store: s.url(), Topic: r.Args[0], Replace: true})
+		s.RunningBroker().ask(o.t, message.CmdPublishTables, message.PublishTables{Store: s.url(), Topic: r.Args[0], Replace: true})
 	case r.Is(remedy.DeleteObject):
 		o.deleteObjects(func(key string) bool { return key == r.Args[0] })
 	case r.Is(remedy.DeleteObjects):
@@ -127,10 +127,10 @@ func (s *site) restart(n *Node) {
 // changeNode repeats a command until the node's registration, or nil, shows its effect.
 func (s *site) changeNode(n *Node, c message.SetNodeState, done func(*cluster.Node) bool) {
 	c.Nodes = []kafka.NodeID{kafka.NodeID(n.ID)}
-	s.await("a change of the node's state", func() bool {
-		s.runningBroker().ask(s.t, message.CmdSetNodeState, c)
+	s.Await("a change of the node's state", func() bool {
+		s.RunningBroker().ask(s.t, message.CmdSetNodeState, c)
 		s.c.RunFor(500 * time.Millisecond)
-		return done(s.newest().Nodes[c.Nodes[0]])
+		return done(s.Newest().Nodes[c.Nodes[0]])
 	})
 }
 
@@ -150,7 +150,7 @@ func (o *operator) loseNode() bool {
 	n.Leave()
 	s.c.RunFor(5 * time.Second)
 	id := kafka.NodeID(n.ID)
-	advice := availability.Examine(s.runningBroker().View()).Nodes[id]
+	advice := availability.Examine(s.RunningBroker().View()).Nodes[id]
 	if len(advice.Remedies) == 0 {
 		o.t.Fatalf("doctor has no remedy for node %d", id)
 	}
@@ -158,7 +158,7 @@ func (o *operator) loseNode() bool {
 		o.follow(r)
 	}
 	last := advice.Remedies[len(advice.Remedies)-1] // the most drastic
-	if s.newest().Nodes[id].Maintenance || !o.follow(last) {
+	if s.Newest().Nodes[id].Maintenance || !o.follow(last) {
 		o.t.Fatalf("the advice does not heal node %d: %s", id, advice)
 	}
 	if !n.Alive() {
@@ -183,7 +183,7 @@ func (o *operator) loseControllers() bool {
 	}
 	o.write(s)
 	s.c.RunFor(3 * time.Second)
-	o.replaceControllers(availability.Examine(s.runningBroker().View()).Quorum.Remedies)
+	o.replaceControllers(availability.Examine(s.RunningBroker().View()).Quorum.Remedies)
 	return true
 }
 
@@ -199,7 +199,7 @@ func (o *operator) replaceControllers(advised []remedy.Remedy) {
 	if s.c.OnEvent == nil {
 		Watch(s.c)
 	}
-	newest := s.newest().Index
+	newest := s.Newest().Index
 	behind := func(n *Node) bool { return n.View().Image().Index < newest }
 	oneOf(o.rand, slices.DeleteFunc(s.c.brokers(), behind)...).recoverQuorum(o.t)
 	for _, n := range s.controllers() {
@@ -209,5 +209,5 @@ func (o *operator) replaceControllers(advised []remedy.Remedy) {
 	s.c.RunFor(announceTime)
 	s.awaitRedundancy()
 	o.claimPrefix()
-	s.await("one history", func() bool { return !s.has(health.MetadataDiverged) })
+	s.Await("one history", func() bool { return !s.HasCondition(health.MetadataDiverged) })
 }

@@ -56,7 +56,7 @@ func (o *operator) acceptLoss(name string, survivor *Node, before *dataModel) {
 func (o *operator) electUnclean() bool {
 	s := o.owner()
 	name, t := o.anyTopic(s)
-	if t == nil || len(s.newest().MetaVoters) < 5 || s.hasSingleReplicas() {
+	if t == nil || len(s.Newest().MetaVoters) < 5 || s.hasSingleReplicas() {
 		return false
 	}
 	p := s.metadata(name).Partitions[0]
@@ -69,8 +69,8 @@ func (o *operator) electUnclean() bool {
 	survivor.Return()
 	req := &kmsg.ElectLeadersRequest{Version: 2, ElectionType: 1, TimeoutMillis: 2000,
 		Topics: []kmsg.ElectLeadersRequestTopic{{Topic: name, Partitions: []int32{0}}}}
-	s.ask(s.client.anyBroker, req, func(kmsg.Response) bool {
-		return s.newest().ByGroup[p.Group].Partition.Generation > p.Generation
+	s.Ask(s.client.AnyBroker, req, func(kmsg.Response) bool {
+		return s.Newest().ByGroup[p.Group].Partition.Generation > p.Generation
 	})
 	for _, n := range s.c.Nodes {
 		n.Return()
@@ -96,7 +96,7 @@ func (o *operator) recoverSurvivor() bool {
 	})
 	o.recoverFrom(survivor)
 	if losesCoordinator { // doctor calls a transaction hanging if it is open in a partition, but at no coordinator
-		s.await("coordinators without an open transaction", func() bool {
+		s.Await("coordinators without an open transaction", func() bool {
 			list := &kmsg.ListTransactionsRequest{StateFilters: []string{"Ongoing", "PrepareCommit", "PrepareAbort"}}
 			return !slices.ContainsFunc(s.c.brokers(), func(n *Node) bool {
 				a, ok := s.once(KafkaAddr(n.ID), list).(*kmsg.ListTransactionsResponse)
@@ -116,7 +116,7 @@ func (o *operator) recoverFrom(survivor *Node) {
 	for _, n := range s.c.Nodes {
 		n.Leave()
 	}
-	recoverWithPowerCuts(o.t, survivor)
+	RecoverWithPowerCuts(o.t, survivor)
 	survivor.Return()
 	s.c.RunFor(announceTime)
 	o.claimPrefix()
@@ -157,7 +157,7 @@ func (o *operator) repairLog() bool {
 	if plan.Loses() {
 		o.t.Fatal(plan.Report())
 	}
-	s.boot()
+	s.Boot()
 	s.c.RunFor(announceTime)
 	return plan.Needed
 }
@@ -198,7 +198,7 @@ func (o *operator) fillDisks() bool {
 	for _, n := range s.c.Nodes {
 		n.Disk.Capacity = 0
 	}
-	s.boot()
+	s.Boot()
 	return true
 }
 
@@ -217,10 +217,10 @@ func (o *operator) loseObject() bool {
 	if o.rand.IntN(2) == 0 {
 		o.must(store.Delete(ctx, key))
 	} else {
-		flipStoredBit(o.t, store, key, int64(o.rand.IntN(len(content))))
+		FlipStoredBit(o.t, store, key, int64(o.rand.IntN(len(content))))
 	}
-	s.restartAll()
-	s.awaitWritable()
+	s.RestartAll()
+	s.AwaitWritable()
 	o.checkReported(s)
 	o.must(store.Delete(ctx, key))
 	o.must(store.Put(ctx, key, int64(len(content)), bytes.NewReader(content)))
@@ -237,17 +237,17 @@ func (o *operator) loseLocalObject() bool {
 	name := o.create(s, t)
 	t.tiered = true
 	s.alter(name, "remote.storage.enable", "true")
-	s.await("an upload", func() bool { o.produce(s, name, 1); return len(o.tieredKeys(t)) > 0 })
+	s.Await("an upload", func() bool { o.produce(s, name, 1); return len(o.tieredKeys(t)) > 0 })
 	o.must(o.stores.At(s.url()).Delete(o.t.Context(), oneOf(o.rand, o.tieredKeys(t)...)))
 	s.alter(name, "local.retention.bytes", "0")
-	s.await("local retention", func() bool { return s.listOffset(name, earliestLocalOffset) == s.listOffset(name, latestOffset) })
+	s.Await("local retention", func() bool { return s.listOffset(name, earliestLocalOffset) == s.listOffset(name, latestOffset) })
 	return true
 }
 
 func (o *operator) outage() bool {
 	s := o.owner()
-	s.restartAll()
-	s.awaitWritable()
+	s.RestartAll()
+	s.AwaitWritable()
 	if len(s.c.Nodes) == 1 || o.rand.IntN(2) == 0 {
 		o.stores.Down = true
 	} else {
@@ -257,7 +257,7 @@ func (o *operator) outage() bool {
 	}
 	o.checkReported(s)
 	o.stores.Down = false
-	s.boot()
+	s.Boot()
 	return true
 }
 

@@ -37,13 +37,13 @@ func (o *operator) checkRequest(n *Node, url string, op objectstore.Operation, k
 	if url != n.Settings.ObjectStore {
 		n.world.Fail("a restored cluster changes its source: %v %s", op, key)
 	}
-	if url == copiedStoreURL { // no other cluster reads it
+	if url == CopiedStoreURL { // no other cluster reads it
 		return nil
 	}
 	if op == objectstore.OpPut && o.bucketFull {
 		return objectstore.ErrDenied
 	}
-	if op == objectstore.OpDelete && o.lake.isForeign(key) {
+	if op == objectstore.OpDelete && o.iceberg.isForeign(key) {
 		n.world.Fail("%s of another table is deleted", key)
 	}
 	k, tiered := tier.ParseKey(key)
@@ -83,7 +83,7 @@ func (o *operator) checkSite(s *site) {
 	for _, name := range s.names() {
 		o.checkTopic(s, name)
 	}
-	s.ask(s.client.anyBroker, fetchFrom(deniedTopic, 0, 0), func(r kmsg.Response) bool {
+	s.Ask(s.client.AnyBroker, fetchFrom(deniedTopic, 0, 0), func(r kmsg.Response) bool {
 		return kerror.Code(r.(*kmsg.FetchResponse).Topics[0].Partitions[0].ErrorCode) == kerror.TopicAuthorizationFailed
 	})
 }
@@ -105,7 +105,7 @@ func (o *operator) checkTopic(s *site, name string) {
 			o.t.Fatalf("%s has lost offset %d without consent: %s", name, stuckAt, finding)
 		}
 		t.giveUp(end)
-		s.trim(name, min(end, s.listOffset(name, latestOffset)))
+		s.Trim(name, min(end, s.listOffset(name, latestOffset)))
 	}
 	if lacking := t.lacking(log); len(lacking) > 0 {
 		o.t.Fatalf("%s has silently lost %d records, the first at offset %d", name, len(lacking), lacking[0].offset)
@@ -139,7 +139,7 @@ func (o *operator) expectFinding(s *site, name string, offset int64) string {
 	o.counts["finding"]++
 	group := s.metadata(name).Partitions[0].Group
 	for _, g := range []wal.GroupID{group, wal.MetaGroup} {
-		if _, epoch := s.leaderOf(&cluster.Partition{Group: g}); epoch == 0 {
+		if _, epoch := s.LeaderOf(&cluster.Partition{Group: g}); epoch == 0 {
 			return fmt.Sprintf("group %d has no leader that answers", g)
 		}
 	}

@@ -58,7 +58,7 @@ func (s *site) lead(n *Node) {
 	id := kafka.NodeID(n.ID)
 	for _, name := range s.names() {
 		s.place(name, id)
-		s.await("the leadership of "+name, func() bool { return s.c.transferTo(n, s.metadata(name).Partitions[0].Group) })
+		s.Await("the leadership of "+name, func() bool { return s.c.TransferTo(n, s.metadata(name).Partitions[0].Group) })
 	}
 	s.c.RunFor(3 * time.Second)
 }
@@ -74,7 +74,7 @@ func (s *site) place(topic string, id kafka.NodeID) {
 	}
 	req := &kmsg.AlterPartitionAssignmentsRequest{TimeoutMillis: 3000, Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{
 		{Topic: topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: target}}}}}
-	s.ask(s.client.anyBroker, req, func(kmsg.Response) bool {
+	s.Ask(s.client.AnyBroker, req, func(kmsg.Response) bool {
 		p := s.metadata(topic).Partitions[0]
 		return p.Target == nil && slices.Contains(p.Replicas, id)
 	})
@@ -93,14 +93,14 @@ func (n *Node) startEmpty(member *Node) {
 }
 
 func (s *site) join(n *Node) {
-	n.startEmpty(s.runningBroker())
-	s.await("the new node", func() bool { return s.newest().Nodes[kafka.NodeID(n.ID)] != nil })
+	n.startEmpty(s.RunningBroker())
+	s.Await("the new node", func() bool { return s.Newest().Nodes[kafka.NodeID(n.ID)] != nil })
 }
 
 func (s *site) expectCondition(kind health.Kind) health.Condition {
 	s.t.Helper()
 	var found []health.Condition
-	s.await("the finding "+kind.Info().Name, func() bool {
+	s.Await("the finding "+kind.Info().Name, func() bool {
 		found = s.conditions(kind)
 		return len(found) > 0
 	})
@@ -211,7 +211,7 @@ func (o *operator) putNodeBack() bool {
 
 // deploy creates a topic that exists, and makes other changes to the metadata. The responses do not matter.
 func (s *site) deploy(topic string) {
-	s.once(s.client.anyBroker(), &kmsg.CreateTopicsRequest{Version: 5, TimeoutMillis: 200,
+	s.once(s.client.AnyBroker(), &kmsg.CreateTopicsRequest{Version: 5, TimeoutMillis: 200,
 		Topics: []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: 1, ReplicationFactor: 3}}})
 	for _, n := range s.controllers() {
 		n.setMaintenance(s.c.brokers()[0], true)

@@ -19,7 +19,7 @@ func TestOperatorScripts(t *testing.T) {
 	const first = "topic1" // tiered
 	diverge := func(o *operator, abandoned int) {
 		for range 3 { // the abandoned history has higher leader epochs
-			o.owner().restartAll()
+			o.owner().RestartAll()
 			o.checkSite(o.owner())
 		}
 		o.produce(o.owner(), first, abandoned)
@@ -41,7 +41,7 @@ func TestOperatorScripts(t *testing.T) {
 			clone := o.sites[1]
 			end := clone.listOffset(first, latestOffset)
 			clone.topics[first].giveUp(end)
-			clone.trim(first, end)
+			clone.Trim(first, end)
 			clone.c.RunFor(20 * time.Second)
 		}},
 		{"recover after two rollbacks", layout{3, 0}, func(o *operator) {
@@ -86,7 +86,7 @@ func TestOperatorScripts(t *testing.T) {
 			o.takePoint()
 			key, p, end := o.tieredKeys(s.topics[first])[0], o.points[0], s.listOffset(first, latestOffset)
 			s.topics[first].giveUp(end)
-			s.trim(first, end)
+			s.Trim(first, end)
 			o.stores.Before = func(n *Node, url string, op objectstore.Operation, requested string) error {
 				if op == objectstore.OpGet && requested == key {
 					return objectstore.ErrNotFound
@@ -95,7 +95,7 @@ func TestOperatorScripts(t *testing.T) {
 			}
 			o.restoreAs(p, first, "restored")
 			o.checkReported(s)
-			if problems := s.c.reportedProblems(health.ObjectUnreadable); !strings.Contains(problems, "readers of restored-0") {
+			if problems := s.c.ReportedProblems(health.ObjectUnreadable); !strings.Contains(problems, "readers of restored-0") {
 				o.t.Errorf("doctor advises trimming another topic: %s", problems)
 			}
 			o.stores.Before = o.checkRequest
@@ -121,7 +121,7 @@ func TestOperatorScripts(t *testing.T) {
 			o.checkTables()
 			end := o.owner().listOffset(first, latestOffset)
 			o.owner().topics[first].giveUp(end)
-			o.owner().trim(first, end)
+			o.owner().Trim(first, end)
 			o.takePoint()
 			o.restoreCluster()
 			o.checkSite(o.owner())

@@ -27,8 +27,8 @@ type site struct {
 func (s *site) url() string { return s.c.Nodes[0].Settings.ObjectStore }
 
 func (s *site) metadata(topic string) (t *cluster.Topic) {
-	s.await("topic "+topic, func() bool {
-		if im := s.newest(); im != nil {
+	s.Await("topic "+topic, func() bool {
+		if im := s.Newest(); im != nil {
 			t = im.Topics[topic]
 		}
 		return t != nil
@@ -38,7 +38,7 @@ func (s *site) metadata(topic string) (t *cluster.Topic) {
 
 func (s *site) leaderAddr(topic string) func() string {
 	p := s.metadata(topic).Partitions[0]
-	return func() string { addr, _ := s.leaderOf(p); return addr }
+	return func() string { addr, _ := s.LeaderOf(p); return addr }
 }
 
 // once sends a request once, and returns nil if no response comes.
@@ -52,7 +52,7 @@ func (s *site) once(addr string, req kmsg.Request) (resp kmsg.Response) {
 }
 
 func (s *site) awaitRedundancy() {
-	s.await("full redundancy", func() bool { return (&Wiper{w: &Workload{c: s.c}}).Redundant() == "" })
+	s.Await("full redundancy", func() bool { return (&Wiper{w: &Workload{c: s.c}}).Redundant() == "" })
 }
 
 // alter sets topic configs, given as pairs of name and value.
@@ -63,7 +63,7 @@ func (s *site) alter(topic string, configs ...string) {
 		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: c[0], Value: &c[1]})
 	}
 	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
-	s.ask(s.client.anyBroker, req, func(r kmsg.Response) bool {
+	s.Ask(s.client.AnyBroker, req, func(r kmsg.Response) bool {
 		a := r.(*kmsg.IncrementalAlterConfigsResponse).Resources[0]
 		if kerror.Code(a.ErrorCode) == kerror.InvalidConfig {
 			s.c.Fail("altering %s: %s", topic, *a.ErrorMessage)
@@ -86,7 +86,7 @@ func (s *site) tryListOffset(topic string, which int64) (offset int64, ok bool) 
 }
 
 func (s *site) listOffset(topic string, which int64) (offset int64) {
-	s.await("the offsets of "+topic, func() (ok bool) { offset, ok = s.tryListOffset(topic, which); return ok })
+	s.Await("the offsets of "+topic, func() (ok bool) { offset, ok = s.tryListOffset(topic, which); return ok })
 	return offset
 }
 
@@ -114,7 +114,7 @@ type siteTransaction struct {
 // begin returns nil if any of its requests fails.
 func (s *site) begin(topics []string) *siteTransaction {
 	x := &siteTransaction{id: fmt.Sprint("txn-", s.c.Rand.IntN(3))}
-	found, ok := s.once(s.client.anyBroker(),
+	found, ok := s.once(s.client.AnyBroker(),
 		&kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: x.id, CoordinatorType: 1}).(*kmsg.FindCoordinatorResponse)
 	if !ok || found.ErrorCode != 0 {
 		return nil

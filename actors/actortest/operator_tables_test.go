@@ -19,9 +19,9 @@ import (
 	"chronik/protocol/iceberg/datafile/datafiletest"
 )
 
-// lakeModel has the tables of the owner's prefix, by directory. It outlasts a rollback or takeover, as the files do.
+// tableModels has the tables of the owner's prefix, by directory. It outlasts a rollback or takeover, as the files do.
 // A row that a table was seen with leaves it only by table retention, or by a command that names the row.
-type lakeModel map[string]*tableModel
+type tableModels map[string]*tableModel
 
 type tableModel struct {
 	rows    map[string]int64 // timestamps by value
@@ -38,7 +38,7 @@ type erasedRow struct {
 	key               string
 }
 
-func (l lakeModel) of(dir string) *tableModel {
+func (l tableModels) of(dir string) *tableModel {
 	if l[dir] == nil {
 		l[dir] = &tableModel{rows: map[string]int64{}, givenUp: map[string]bool{}, expired: -1 << 63}
 	}
@@ -50,15 +50,15 @@ func (t *tableModel) clone() *tableModel {
 		erased: slices.Clone(t.erased)}
 }
 
-func (l lakeModel) clone() lakeModel {
-	c := lakeModel{}
+func (l tableModels) clone() tableModels {
+	c := tableModels{}
 	for dir, t := range l {
 		c[dir] = t.clone()
 	}
 	return c
 }
 
-func (l lakeModel) isForeign(key string) bool {
+func (l tableModels) isForeign(key string) bool {
 	dir, name := path.Split(key)
 	return l[dir] != nil && slices.Contains(l[dir].foreign, name)
 }
@@ -76,7 +76,7 @@ func (t *tableModel) lacking(want, have map[string]int64) (values []string) {
 func (s *site) tableDirs() map[string]string {
 	dirs := map[string]string{}
 	for name, topic := range s.topics {
-		if t := s.newest().Tables[topic.id]; t != nil {
+		if t := s.Newest().Tables[topic.id]; t != nil {
 			dirs[name] = t.Dir()
 		}
 	}
@@ -99,10 +99,10 @@ func (o *operator) checkTables() {
 }
 
 func (o *operator) compareTables(s *site) error {
-	im, have := s.newest(), map[string]map[string]int64{}
+	im, have := s.Newest(), map[string]map[string]int64{}
 	for _, t := range im.SortedTables() {
-		if o.lake.of(t.Dir()).dropped { // by a history that this one has replaced
-			s.runningBroker().ask(o.t, message.CmdDropTable, message.DropTable{Topic: t.Topic, Home: t.Home, Generation: t.Generation})
+		if o.iceberg.of(t.Dir()).dropped { // by a history that this one has replaced
+			s.RunningBroker().ask(o.t, message.CmdDropTable, message.DropTable{Topic: t.Topic, Home: t.Home, Generation: t.Generation})
 			return fmt.Errorf("%s is not dropped", t.Dir())
 		}
 		if t.Seed != nil {
@@ -119,7 +119,7 @@ func (o *operator) compareTables(s *site) error {
 		for _, row := range rows {
 			have[t.Dir()][string(row.Value)] = row.Timestamp
 		}
-		m := o.lake.of(t.Dir())
+		m := o.iceberg.of(t.Dir())
 		maps.Copy(m.rows, have[t.Dir()])
 		if retention := im.TableConfig(t.Topic).Retention; retention > 0 {
 			m.expired = max(m.expired, Epoch.Add(time.Hour-retention).UnixMilli())
@@ -129,7 +129,7 @@ func (o *operator) compareTables(s *site) error {
 		}
 	}
 	for _, dir := range s.tables {
-		m := o.lake.of(dir)
+		m := o.iceberg.of(dir)
 		if lost := m.lacking(m.rows, have[dir]); len(lost) > 0 {
 			return fmt.Errorf("%s has lost the rows %v", dir, lost)
 		}
@@ -138,11 +138,11 @@ func (o *operator) compareTables(s *site) error {
 	for _, name := range s.names() {
 		records := map[string]int64{}
 		for _, r := range s.topics[name].records {
-			if !slices.Contains(o.lake.of(dirs[name]).erased, erasedRow{r.offset, r.time.UnixMilli(), r.key}) {
+			if !slices.Contains(o.iceberg.of(dirs[name]).erased, erasedRow{r.offset, r.time.UnixMilli(), r.key}) {
 				records[r.value] = r.time.UnixMilli()
 			}
 		}
-		lacking := o.lake.of(dirs[name]).lacking(records, have[dirs[name]])
+		lacking := o.iceberg.of(dirs[name]).lacking(records, have[dirs[name]])
 		if len(lacking) > 0 && im.FillsTable(im.Topics[name]) && !s.topics[name].compacted {
 			return fmt.Errorf("the table of %s does not get %v: %+v", name, lacking, im.Tables[s.topics[name].id])
 		}
@@ -158,23 +158,23 @@ func (o *operator) expectRestoredTable(p savedPoint, name, as string) {
 	case to == "":
 		o.t.Fatalf("%s was restored without its table", name)
 	default:
-		o.lake[to], s.tables = p.lake.of(from).clone(), append(s.tables, to)
+		o.iceberg[to], s.tables = p.iceberg.of(from).clone(), append(s.tables, to)
 	}
 }
 
 // expectRestoredTables returns to the rows of a point. Later ones must be there too, or be reported.
 func (o *operator) expectRestoredTables(p savedPoint) {
-	latest := o.lake
-	o.lake = p.lake
-	for dir, t := range o.lake {
+	latest := o.iceberg
+	o.iceberg = p.iceberg
+	for dir, t := range o.iceberg {
 		if !slices.Contains(p.tables, dir) { // a table that a rollback has forgotten stays in the old prefix
 			clear(t.rows)
 		}
 	}
 	o.checkTables()
-	for _, t := range o.owner().newest().SortedTables() {
+	for _, t := range o.owner().Newest().SortedTables() {
 		old := latest.of(t.Dir())
-		if later := old.lacking(old.rows, o.lake.of(t.Dir()).rows); len(later) > 0 {
+		if later := old.lacking(old.rows, o.iceberg.of(t.Dir()).rows); len(later) > 0 {
 			o.t.Logf("    %s lacks the later rows %v", t.Name, later)
 			o.owner().expectCondition(health.TableGap)
 		}
@@ -188,13 +188,13 @@ func (o *operator) setTable(topic string, enabled bool) {
 func (o *operator) toggleTable() bool {
 	s := o.owner()
 	name := oneOf(o.rand, s.names()...)
-	o.setTable(name, !s.newest().FillsTable(s.metadata(name)))
+	o.setTable(name, !s.Newest().FillsTable(s.metadata(name)))
 	return true
 }
 
 // anyTable returns one of the owner's tables that has rows, or nil.
 func (o *operator) anyTable() *cluster.Table {
-	tables := slices.DeleteFunc(o.owner().newest().SortedTables(), func(t *cluster.Table) bool { return t.Rows == 0 || len(o.lake.of(t.Dir()).rows) == 0 })
+	tables := slices.DeleteFunc(o.owner().Newest().SortedTables(), func(t *cluster.Table) bool { return t.Rows == 0 || len(o.iceberg.of(t.Dir()).rows) == 0 })
 	if len(tables) == 0 {
 		return nil
 	}
@@ -205,10 +205,10 @@ func (o *operator) anyTable() *cluster.Table {
 
 func (o *operator) expireRows() bool {
 	s, t := o.owner(), o.anyTable()
-	if t == nil || s.newest().Stored(t.Topic) == nil {
+	if t == nil || s.Newest().Stored(t.Topic) == nil {
 		return false
 	}
-	oldest := time.UnixMilli(oneOf(o.rand, slices.Sorted(maps.Values(o.lake.of(t.Dir()).rows))...))
+	oldest := time.UnixMilli(oneOf(o.rand, slices.Sorted(maps.Values(o.iceberg.of(t.Dir()).rows))...))
 	s.alter(t.Name, config.TableRetention, fmt.Sprint((Epoch.Sub(oldest) + 12*time.Hour).Milliseconds()))
 	return true
 }
@@ -218,10 +218,10 @@ func (o *operator) dropTable() bool {
 	if t == nil {
 		return false
 	}
-	m := o.lake.of(t.Dir())
+	m := o.iceberg.of(t.Dir())
 	m.dropped = true
 	// The next table starts at this history's log start, even if another history still has earlier records.
-	next, topic := o.lake.of(cluster.TableSource{ID: t.ID(), Generation: t.Generation + 1}.Dir()), o.owner().byID(t.Topic)
+	next, topic := o.iceberg.of(cluster.TableSource{ID: t.ID(), Generation: t.Generation + 1}.Dir()), o.owner().byID(t.Topic)
 	for _, value := range slices.AppendSeq(slices.Collect(maps.Keys(m.rows)), maps.Keys(m.givenUp)) { // also after an earlier drop
 		next.givenUp[value] = topic == nil || !slices.ContainsFunc(topic.records, func(r ackedRecord) bool { return r.value == value })
 	}
@@ -231,13 +231,13 @@ func (o *operator) dropTable() bool {
 
 func (o *operator) attachTable() bool {
 	s, t := o.owner(), o.anyTable()
-	if t == nil || !s.newest().Stranded(t) {
+	if t == nil || !s.Newest().Stranded(t) {
 		return false
 	}
 	name := oneOf(o.rand, s.names()...)
 	o.t.Log("    to", name)
-	s.await("the attached table", func() bool {
-		s.runningBroker().ask(o.t, message.CmdAttachTable, message.AttachTable{Table: t.ID(), Topic: s.topics[name].id})
+	s.Await("the attached table", func() bool {
+		s.RunningBroker().ask(o.t, message.CmdAttachTable, message.AttachTable{Table: t.ID(), Topic: s.topics[name].id})
 		return s.tableDirs()[name] == t.Dir()
 	})
 	return true
@@ -245,7 +245,7 @@ func (o *operator) attachTable() bool {
 
 func (o *operator) runTableTask(call *admincall.TableTaskCall, req admincall.TableTaskRequest) {
 	s := o.owner()
-	if task := runTableTask(s.c, s.client, call, req); task.Error != "" {
+	if task := RunTableTask(s.c, s.client, call, req); task.Error != "" {
 		o.t.Fatalf("%s: %s", call.Name, task.Error)
 	}
 }
@@ -261,11 +261,11 @@ func (o *operator) erase(byTime bool) bool {
 	}
 	rows, err := TableRows(o.stores.At(s.url()), t)
 	o.must(err)
-	chosen, m := oneOf(o.rand, rows...), o.lake.of(t.Dir())
-	req := tableTaskFor(s.c, t, string(chosen.Key))
+	chosen, m := oneOf(o.rand, rows...), o.iceberg.of(t.Dir())
+	req := TableTaskFor(s.c, t, string(chosen.Key))
 	named := func(key []byte, _ int64) bool { return key != nil && bytes.Equal(key, chosen.Key) }
 	if byTime {
-		req = tableTaskFor(s.c, t)
+		req = TableTaskFor(s.c, t)
 		o.erasedByTime = true
 		req.BeforeMs = chosen.Timestamp + o.rand.Int64N(2)
 		named = func(_ []byte, ms int64) bool { return ms < req.BeforeMs }
@@ -278,7 +278,7 @@ func (o *operator) erase(byTime bool) bool {
 			}
 		}
 	}
-	if topic := s.byID(t.Topic); topic != nil && s.newest().FillsTable(s.newest().Stored(t.Topic)) {
+	if topic := s.byID(t.Topic); topic != nil && s.Newest().FillsTable(s.Newest().Stored(t.Topic)) {
 		for _, r := range topic.records { // an erasure first lets the table catch up
 			if named([]byte(r.key), r.time.UnixMilli()) {
 				m.givenUp[r.value] = true
@@ -289,7 +289,7 @@ func (o *operator) erase(byTime bool) bool {
 		o.giveUpRolledBack(t, req.BeforeMs)
 	}
 	o.runTableTask(admincall.EraseRows, req)
-	rows, err = TableRows(o.stores.At(s.url()), s.newest().Tables[t.Topic])
+	rows, err = TableRows(o.stores.At(s.url()), s.Newest().Tables[t.Topic])
 	o.must(err)
 	for _, row := range rows {
 		if named(row.Key, row.Timestamp) {
@@ -310,7 +310,7 @@ func (o *operator) giveUpRolledBack(t *cluster.Table, beforeMs int64) {
 		}
 		for _, r := range topic.records {
 			if r.time.UnixMilli() < beforeMs && r.offset < int64(position.Next) {
-				o.lake.of(t.Dir()).givenUp[r.value] = true
+				o.iceberg.of(t.Dir()).givenUp[r.value] = true
 			}
 		}
 	}
@@ -324,8 +324,8 @@ func (o *operator) repairTable() bool {
 	if t == nil {
 		return false
 	}
-	store, m := o.stores.At(s.url()), o.lake.of(t.Dir())
-	opened, err := iceberg.Open(tableFiles{store, t.Dir()}, t.Metadata)
+	store, m := o.stores.At(s.url()), o.iceberg.of(t.Dir())
+	opened, err := iceberg.Open(TableFiles{store, t.Dir()}, t.Metadata)
 	o.must(err)
 	var names []string
 	o.must(opened.CurrentNames(func(name string) { names = append(names, name) }))
@@ -337,7 +337,7 @@ func (o *operator) repairTable() bool {
 		for row, err := range datafiletest.Read(content) {
 			o.must(err)
 			topic, value := s.byID(t.Topic), string(row.Value)
-			if s.newest().Stored(t.Topic) == nil || topic.compacted || !slices.ContainsFunc(topic.records, func(r ackedRecord) bool { return r.value == value }) {
+			if s.Newest().Stored(t.Topic) == nil || topic.compacted || !slices.ContainsFunc(topic.records, func(r ackedRecord) bool { return r.value == value }) {
 				m.givenUp[value] = true
 			}
 		}
@@ -345,7 +345,7 @@ func (o *operator) repairTable() bool {
 	o.must(store.Delete(o.t.Context(), key))
 	s.expectCondition(health.TableFilesMissing)
 	o.repairAsAdvised(t)
-	s.await("the end of the finding", func() bool { return !s.has(health.TableFilesMissing) })
+	s.Await("the end of the finding", func() bool { return !s.HasCondition(health.TableFilesMissing) })
 	o.must(store.Put(o.t.Context(), key, int64(len(content)), bytes.NewReader(content)))
 	return true
 }
@@ -353,21 +353,21 @@ func (o *operator) repairTable() bool {
 // repairAsAdvised adds --allow-erased if the repair asks for it, which only an erasure by time can cause here.
 func (o *operator) repairAsAdvised(t *cluster.Table) {
 	s := o.owner()
-	task := runTableTask(s.c, s.client, admincall.RepairTable, tableTaskFor(s.c, t))
+	task := RunTableTask(s.c, s.client, admincall.RepairTable, TableTaskFor(s.c, t))
 	if task.Error == "" {
 		return
 	}
 	if !o.erasedByTime || task.Error != admincall.ErrMayRefillErased.Error() {
 		o.t.Fatalf("repair: %s", task.Error)
 	}
-	req := tableTaskFor(s.c, t)
+	req := TableTaskFor(s.c, t)
 	req.AllowErased = true
 	o.runTableTask(admincall.RepairTable, req)
 }
 
 // lateCopy stores the files that another cluster writes.
 type lateCopy struct {
-	tableFiles
+	TableFiles
 	model    *tableModel
 	halfDone bool // it lacks the metadata files
 }
@@ -377,17 +377,17 @@ func (c lateCopy) Write(name string, data []byte) error {
 		return nil
 	}
 	c.model.foreign = append(c.model.foreign, name)
-	return c.store.Put(context.Background(), c.dir+name, int64(len(data)), bytes.NewReader(data))
+	return c.Store.Put(context.Background(), c.Dir+name, int64(len(data)), bytes.NewReader(data))
 }
 
 // copyTableLate adds a few versions of a source that has gone on since the restore, and has deleted all rows.
 func (o *operator) copyTableLate() bool {
 	s, t := o.owner(), o.anyTable()
-	origin := s.newest().Origin
+	origin := s.Newest().Origin
 	if t == nil || origin == nil {
 		return false
 	}
-	other, err := iceberg.Open(lateCopy{tableFiles{o.stores.At(s.url()), t.Dir()}, o.lake.of(t.Dir()), o.rand.IntN(2) == 0}, t.Metadata)
+	other, err := iceberg.Open(lateCopy{TableFiles{o.stores.At(s.url()), t.Dir()}, o.iceberg.of(t.Dir()), o.rand.IntN(2) == 0}, t.Metadata)
 	o.must(err)
 	for range 1 + o.rand.IntN(4) {
 		other, err = other.Commit(iceberg.Change{Location: origin.Source + "/" + path.Clean(t.Dir()), Now: Epoch, DeleteBefore: Epoch, Rand: o.rand})

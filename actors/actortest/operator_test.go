@@ -83,7 +83,7 @@ type operator struct {
 	t       *testing.T
 	rand    *rand.Rand
 	stores  *ObjectStores
-	outside *outsideCatalog
+	outside *OutsideCatalog
 	counts  map[string]int // of actions and events
 	// schedule is backup.interval.ms. Even seeds have none: the newest point keeps all live objects, which hides faults.
 	schedule string
@@ -91,7 +91,7 @@ type operator struct {
 	sites    []*site // the owner of the prefix, and perhaps a clone
 	snapshot *diskSnapshot
 	points   []savedPoint
-	lake     lakeModel
+	iceberg  tableModels
 	// deleted has the topics that an owner has deleted, and that no later owner has had. That consent outlasts a rollback.
 	deleted map[kafka.TopicID]bool
 
@@ -185,19 +185,19 @@ func operate(t *testing.T, seed uint64, counts map[string]int) uint64 {
 // newOperator starts a cluster with a tiered and a compacted topic, and copies its disks.
 func newOperator(t *testing.T, seed uint64, nodes layout, counts map[string]int) *operator {
 	o := &operator{t: t, rand: rand.New(rand.NewPCG(seed, 0x09e7a)), counts: counts, uncommitted: map[string]bool{},
-		deleted: map[kafka.TopicID]bool{}, lake: lakeModel{}, schedule: fmt.Sprint(seed % 2 * 3000)}
+		deleted: map[kafka.TopicID]bool{}, iceberg: tableModels{}, schedule: fmt.Sprint(seed % 2 * 3000)}
 	o.stores = &ObjectStores{Before: o.checkRequest}
-	o.outside = newOutsideCatalog(t, o.stores)
+	o.outside = NewOutsideCatalog(t, o.stores)
 	s := o.newSite(nodes, ObjectStoreURL, &dataModel{topics: map[string]*topicModel{}})
-	s.boot()
+	s.Boot()
 	s.c.awaitBrokers()
-	s.awaitWritable()
-	s.ask(s.client.anyBroker, createACLRequest((&revocation{topic: deniedTopic}).deny(), acl.ACL{Resource: acl.Topic,
+	s.AwaitWritable()
+	s.Ask(s.client.AnyBroker, CreateACLRequest((&revocation{topic: deniedTopic}).deny(), acl.ACL{Resource: acl.Topic,
 		Pattern: acl.Literal, Name: "*", Principal: acl.Everyone, Host: "*", Operation: acl.All, Permission: acl.Allow}),
 		func(r kmsg.Response) bool { return r.(*kmsg.CreateACLsResponse).Results[0].ErrorCode == 0 })
 	o.create(s, &topicModel{tiered: true})
 	o.create(s, &topicModel{compacted: true})
-	s.await("a transaction coordinator", func() bool { return s.begin(s.names()) != nil })
+	s.Await("a transaction coordinator", func() bool { return s.begin(s.names()) != nil })
 	o.copyDisks()
 	return o
 }
@@ -210,20 +210,20 @@ func (o *operator) finish() {
 	for len(s.softDeleted) > 0 {
 		o.undelete(s, o.newName("topic"))
 	}
-	s.awaitIndependence()
+	s.AwaitIndependence()
 	for len(o.points) > 0 {
 		o.deletePoint()
 	}
 	s.c.RunFor(12 * time.Second)
 	o.obeyDoctor()
 	maps.DeleteFunc(o.stores.stores, func(url string, _ *memstore.Memory) bool { return url != s.url() })
-	s.restartAll()
+	s.RestartAll()
 	o.checkSite(s)
 	o.checkTables()
 	for _, name := range s.names() {
-		s.send(name, Epoch)
+		s.Send(name, Epoch)
 	}
-	s.await("expiry on all nodes", func() bool {
+	s.Await("expiry on all nodes", func() bool {
 		return !slices.ContainsFunc(s.c.Nodes, func(n *Node) bool { return n.Handle.Node.Expiry().Paused })
 	})
 	o.stop(s)

@@ -75,7 +75,7 @@ func (o *operator) createNamed(s *site, name string, t *topicModel) string {
 		configs["cleanup.policy"], configs["min.cleanable.dirty.ratio"] = "compact", "0.01"
 	}
 	s.client.CreateTopicWith(name, 1, int16(min(3, len(s.c.brokers()))), configs, func() { created = true })
-	s.await("the new topic", func() bool { return created })
+	s.Await("the new topic", func() bool { return created })
 	t.id, s.topics[name] = s.metadata(name).ID, t
 	o.t.Logf("    %s %v %v", name, t.id, configs)
 	s.listOffset(name, latestOffset)
@@ -110,8 +110,8 @@ func (o *operator) deleteTopic() bool {
 	}
 	delete(s.topics, name)
 	s.deleted = append(s.deleted, t.id)
-	s.ask(s.client.anyBroker, &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: 3000, TopicNames: []string{name}},
-		func(kmsg.Response) bool { return s.newest().Topics[name] == nil })
+	s.Ask(s.client.AnyBroker, &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: 3000, TopicNames: []string{name}},
+		func(kmsg.Response) bool { return s.Newest().Topics[name] == nil })
 	return true
 }
 
@@ -123,7 +123,7 @@ func (o *operator) trimTopic() bool {
 	}
 	before := oneOf(o.rand, t.records...).offset + 1
 	t.giveUp(before)
-	s.trim(name, before)
+	s.Trim(name, before)
 	return true
 }
 

@@ -79,7 +79,7 @@ func TestSimulationTurnover(t *testing.T) {
 			for step := 0; step < turnoverSteps; {
 				a := turnoverActions[oneOf(o.rand, deck...)]
 				t.Logf("%v: %s", o.c.Now, a.name)
-				atLevel(o.supported, func() {
+				AtLevel(o.supported, func() {
 					if a.run(o) {
 						step++
 						counts[a.name]++
@@ -101,15 +101,15 @@ func newTurnover(t *testing.T, seed uint64) *turnover {
 		o.c.Dedicate(nodes.controllers)
 	}
 	o.c.UseAutopilot(4 * time.Second)
-	setOn(o.c.Nodes, "autopilot.settle.ms", "1000")
-	setOn(o.c.Nodes, "log.retention.check.interval.ms", "500")
+	SetOn(o.c.Nodes, "autopilot.settle.ms", "1000")
+	SetOn(o.c.Nodes, "log.retention.check.interval.ms", "500")
 	for _, n := range o.c.Nodes {
 		n.Settings.ObjectStore = ""
 	}
 	for _, n := range o.c.brokers() {
 		o.giveFile(n)
 	}
-	atLevel(o.supported, func() {
+	AtLevel(o.supported, func() {
 		o.restart(o.c.Nodes...)
 		o.c.awaitBrokers()
 	})
@@ -136,11 +136,11 @@ func (o *turnover) anyBroker() *Node { return oneOf(o.rand, running(o.c.brokers(
 // propose repeats a command until the metadata show its effect.
 func (o *turnover) propose(kind message.CommandKind, body any, done func(*cluster.Image) bool) {
 	o.t.Helper()
-	o.await(string(kind), func() bool {
+	o.Await(string(kind), func() bool {
 		if n := o.anyBroker(); n.Handle.Node.Metadata() != nil {
 			n.ask(o.t, kind, body)
 		}
-		return o.c.RunUntil(2*time.Second, func() bool { return done(o.newest()) })
+		return o.c.RunUntil(2*time.Second, func() bool { return done(o.Newest()) })
 	})
 }
 
@@ -154,14 +154,14 @@ func (o *turnover) awaitHealing() {
 // startEmpty lets a node join, perhaps without the file. Below feature level 6, its defaults would count.
 func (o *turnover) startEmpty(n, member *Node) {
 	o.giveFile(n)
-	if o.newest().AtLeast(cluster.Level6) && o.rand.IntN(2) == 0 {
+	if o.Newest().AtLeast(cluster.Level6) && o.rand.IntN(2) == 0 {
 		o.t.Logf("    node %d has no file", n.ID)
 		delete(n.Settings.Kafka, "log.retention.ms")
 		delete(n.Settings.Kafka, retentionBytes)
 	}
-	registrations := o.newest().NextReplica
+	registrations := o.Newest().NextReplica
 	n.startEmpty(member)
-	o.await("the new node", func() bool { return n.View().Image().NextReplica > registrations })
+	o.Await("the new node", func() bool { return n.View().Image().NextReplica > registrations })
 }
 
 func (o *turnover) join() bool {
@@ -181,7 +181,7 @@ func (o *turnover) replaceMachine() bool {
 	}
 	o.awaitHealing()
 	o.leave(old)
-	o.await("the death", func() bool { return o.newest().Nodes[kafka.NodeID(old.ID)].Dead })
+	o.Await("the death", func() bool { return o.Newest().Nodes[kafka.NodeID(old.ID)].Dead })
 	o.awaitHealing()
 	return true
 }
@@ -200,7 +200,7 @@ func (o *turnover) remove(n *Node) {
 	o.t.Logf("    node %d", id)
 	o.propose(message.CmdSetNodeState, message.SetNodeState{Nodes: []kafka.NodeID{id}, Removing: new(true), Force: n.away},
 		func(im *cluster.Image) bool { return im.Nodes[id] == nil || im.Nodes[id].Removing })
-	o.await("the removal", func() bool { return o.newest().Nodes[id] == nil })
+	o.Await("the removal", func() bool { return o.Newest().Nodes[id] == nil })
 	o.leave(n)
 	o.awaitHealing()
 }
@@ -214,7 +214,7 @@ func (o *turnover) scaleDown() bool {
 }
 
 func (o *turnover) removeDead() bool {
-	im := o.newest()
+	im := o.Newest()
 	i := slices.IndexFunc(o.c.Nodes, func(n *Node) bool { return n.away && im.Nodes[kafka.NodeID(n.ID)] != nil })
 	if i >= 0 {
 		o.remove(o.c.Nodes[i])
@@ -235,7 +235,7 @@ func (o *turnover) upgrade() bool {
 		return false
 	}
 	o.supported = cluster.MaxLevel
-	atLevel(o.supported, func() {
+	AtLevel(o.supported, func() {
 		o.roll(running(o.c.Nodes))
 		o.propose(message.CmdUpdateFeatures, message.UpdateFeatures{Features: []message.UpdateFeature{
 			{Name: cluster.ChronikVersion, Level: int16(o.supported), Type: 1}}},
@@ -248,7 +248,7 @@ func (o *turnover) upgrade() bool {
 // Giving up the retention that a lost node chose is the one step that takes a confirmation. For a dead node, that needs
 // feature level 6.
 func (o *turnover) shortenRetention() bool {
-	im := o.newest()
+	im := o.Newest()
 	if im.FeatureLevel() == cluster.Level5 && len(im.Vacated()) > 0 {
 		return false
 	}
@@ -286,10 +286,10 @@ func (o *turnover) write(topic string, at time.Time) {
 	req.Topics[0].Partitions[0].Records = batch.Build(batch.Params{}, []batch.Record{
 		{Timestamp: kafka.Timestamp(at.UnixMilli()), Key: []byte("k"), Value: make([]byte, turnoverRecordBytes)}})
 	leader := func() string {
-		addr, _ := o.leaderOf(o.newest().Topics[topic].Partitions[0])
+		addr, _ := o.LeaderOf(o.Newest().Topics[topic].Partitions[0])
 		return addr
 	}
-	o.ask(leader, req, func(r kmsg.Response) bool { return r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0 })
+	o.Ask(leader, req, func(r kmsg.Response) bool { return r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0 })
 }
 
 // check writes more than a replica may keep, and waits until all running brokers have freed the space.

@@ -26,15 +26,15 @@ func (s *site) keepDeleted(d time.Duration) {
 		ResourceType: kmsg.ConfigResourceTypeBroker,
 		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
 			{Name: config.DeletedTopicRetention, Value: new(fmt.Sprint(d.Milliseconds()))}}}}}
-	s.ask(s.client.anyBroker, req, func(kmsg.Response) bool {
+	s.Ask(s.client.AnyBroker, req, func(kmsg.Response) bool {
 		return !slices.ContainsFunc(s.c.Nodes, func(n *Node) bool { return n.Handle.Node.Config().DeletedTopicRetention != d })
 	})
 }
 
 func (s *site) undoCoordinator() string {
-	found, ok := s.once(s.client.anyBroker(), &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: undoGroup}).(*kmsg.FindCoordinatorResponse)
+	found, ok := s.once(s.client.AnyBroker(), &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: undoGroup}).(*kmsg.FindCoordinatorResponse)
 	if !ok || found.ErrorCode != 0 {
-		return s.client.anyBroker()
+		return s.client.AnyBroker()
 	}
 	return KafkaAddr(int(found.NodeID))
 }
@@ -42,7 +42,7 @@ func (s *site) undoCoordinator() string {
 func (s *site) commitPosition(topic string, offset int64) {
 	req := &kmsg.OffsetCommitRequest{Version: 8, Group: undoGroup, Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{
 		{Topic: topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset}}}}}
-	s.await("a commit", func() bool {
+	s.Await("a commit", func() bool {
 		resp, ok := s.once(s.undoCoordinator(), req).(*kmsg.OffsetCommitResponse)
 		return ok && resp.Topics[0].Partitions[0].ErrorCode == 0
 	})
@@ -51,7 +51,7 @@ func (s *site) commitPosition(topic string, offset int64) {
 // positions returns all offsets of undoGroup by topic.
 func (s *site) positions() map[string]int64 {
 	var resp *kmsg.OffsetFetchResponse
-	s.await("the group's offsets", func() bool {
+	s.Await("the group's offsets", func() bool {
 		resp, _ = s.once(s.undoCoordinator(), &kmsg.OffsetFetchRequest{Version: 7, Group: undoGroup}).(*kmsg.OffsetFetchResponse)
 		return resp != nil && resp.ErrorCode == 0
 	})
@@ -64,8 +64,8 @@ func (s *site) positions() map[string]int64 {
 
 // awaitMetadata waits until all nodes have applied what any has.
 func (s *site) awaitMetadata() {
-	index := s.newest().Index
-	s.await("current metadata on all nodes", func() bool {
+	index := s.Newest().Index
+	s.Await("current metadata on all nodes", func() bool {
 		return !slices.ContainsFunc(s.c.Nodes, func(n *Node) bool { return n.View().Image().Index < index })
 	})
 }
@@ -73,7 +73,7 @@ func (s *site) awaitMetadata() {
 func (o *operator) softDeleteTopic() bool {
 	s := o.anySite()
 	name, t := o.anyTopic(s)
-	if t == nil || len(s.softDeleted) >= 2 || s.newest().WhyNotUndeletable(s.metadata(name)) != "" {
+	if t == nil || len(s.softDeleted) >= 2 || s.Newest().WhyNotUndeletable(s.metadata(name)) != "" {
 		return false
 	}
 	o.softDelete(s, name, 24*time.Hour, o.rand.IntN(2) == 0)
@@ -93,7 +93,7 @@ func (o *operator) softDelete(s *site, name string, keep time.Duration, recreate
 	s.deleteKept(name)
 	s.keepDeleted(0)
 	for topic := range s.positions() {
-		if topic == name || topic == s.newest().Held(t.id).Name {
+		if topic == name || topic == s.Newest().Held(t.id).Name {
 			o.t.Fatalf("the group still shows an offset for %s", topic)
 		}
 	}
@@ -114,8 +114,8 @@ func (o *operator) softDelete(s *site, name string, keep time.Duration, recreate
 
 func (s *site) deleteKept(name string) {
 	s.moveToSoftDeleted(name)
-	s.ask(s.client.anyBroker, &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: 3000, TopicNames: []string{name}},
-		func(kmsg.Response) bool { return s.newest().Topics[name] == nil })
+	s.Ask(s.client.AnyBroker, &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: 3000, TopicNames: []string{name}},
+		func(kmsg.Response) bool { return s.Newest().Topics[name] == nil })
 }
 
 func (m *dataModel) moveToSoftDeleted(name string) {
@@ -132,7 +132,7 @@ func (s *site) giveUpSoftDeleted() (await func()) {
 	}
 	return func() {
 		for _, t := range topics {
-			s.await("the purge", func() bool { return s.newest().Deleted(t.id) })
+			s.Await("the purge", func() bool { return s.Newest().Deleted(t.id) })
 		}
 	}
 }
@@ -149,13 +149,13 @@ func (o *operator) undeleteTopic() bool {
 // undelete brings back the oldest soft-deleted topic under a new name, or else replaces the topic that has its name.
 func (o *operator) undelete(s *site, as string) {
 	t := s.softDeleted[0]
-	hidden := s.newest().Held(t.id)
+	hidden := s.Newest().Held(t.id)
 	if hidden == nil {
-		o.t.Fatalf("topic %v was purged without consent: %v", t.id, s.newest().Evictions)
+		o.t.Fatalf("topic %v was purged without consent: %v", t.id, s.Newest().Evictions)
 	}
 	s.softDeleted = s.softDeleted[1:]
 	as = cmp.Or(as, hidden.Deletion.Name)
-	if s.topics[as] != nil && s.newest().WhyNotUndeletable(s.metadata(as)) != "" {
+	if s.topics[as] != nil && s.Newest().WhyNotUndeletable(s.metadata(as)) != "" {
 		as = o.newName("topic")
 	}
 	req := admincall.UndeleteRequest{Topic: hidden.Deletion.Name, ID: hidden.ID.String(), As: as, Replace: s.topics[as] != nil}
@@ -164,9 +164,9 @@ func (o *operator) undelete(s *site, as string) {
 		s.moveToSoftDeleted(as)
 	}
 	s.topics[as] = t
-	s.await("the undeleted topic", func() bool {
+	s.Await("the undeleted topic", func() bool {
 		_, _ = AwaitCall(s.client, admincall.UndeleteTopic, req)
-		return s.newest().Stored(t.id) != nil
+		return s.Newest().Stored(t.id) != nil
 	})
 	s.awaitMetadata()
 	if got := s.positions()[as]; t.position != 0 && got != t.position {
@@ -180,10 +180,10 @@ func (o *operator) purgeTopics() bool {
 		return false
 	}
 	s.giveUpSoftDeleted()
-	for _, t := range s.newest().SortedSoftDeleted() {
-		s.await("the purge", func() bool {
+	for _, t := range s.Newest().SortedSoftDeleted() {
+		s.Await("the purge", func() bool {
 			_, _ = AwaitCall(s.client, admincall.PurgeTopic, admincall.PurgeRequest{Topic: t.Deletion.Name, ID: t.ID.String()})
-			return s.newest().Deleted(t.StoredAs())
+			return s.Newest().Deleted(t.StoredAs())
 		})
 	}
 	return true
@@ -196,7 +196,7 @@ func (s *site) acceptHiddenLoss(survivor *Node) {
 	}
 	for _, t := range s.softDeleted {
 		t.position = 0
-		if im := s.newest(); !im.Held(t.id).HasReplicaOn(im.Nodes[kafka.NodeID(survivor.ID)].Replica) {
+		if im := s.Newest(); !im.Held(t.id).HasReplicaOn(im.Nodes[kafka.NodeID(survivor.ID)].Replica) {
 			t.records = nil
 		}
 	}
@@ -211,12 +211,12 @@ func TestSoftDeletedTopics(t *testing.T) {
 			o.checkTables()
 			dir := s.tableDirs()[topic]
 			o.softDelete(s, topic, time.Hour, false)
-			resp := s.once(s.client.anyBroker(), fetchFrom(s.newest().SortedSoftDeleted()[0].Name, 0, 0)).(*kmsg.FetchResponse)
+			resp := s.once(s.client.AnyBroker(), fetchFrom(s.Newest().SortedSoftDeleted()[0].Name, 0, 0)).(*kmsg.FetchResponse)
 			if code := kerror.Code(resp.Topics[0].Partitions[0].ErrorCode); code != kerror.UnknownTopicOrPartition {
 				o.t.Errorf("a fetch by the hidden name got %v", code)
 			}
 			o.takePoint()
-			s.restartAll()
+			s.RestartAll()
 			o.replaceDisk()
 			o.undelete(s, "")
 			o.produce(s, topic, 3)
@@ -234,24 +234,24 @@ func TestSoftDeletedTopics(t *testing.T) {
 			stored := s.topics[topic]
 			o.softDelete(s, topic, 10*time.Second, false)
 			s.c.RunFor(5 * time.Second)
-			if s.newest().Held(stored.id) == nil || len(o.tieredKeys(stored)) == 0 {
+			if s.Newest().Held(stored.id) == nil || len(o.tieredKeys(stored)) == 0 {
 				o.t.Error("the topic was purged early")
 			}
 			s.giveUpSoftDeleted()()
-			s.await("the sweep", func() bool { return len(o.tieredKeys(stored)) == 0 })
+			s.Await("the sweep", func() bool { return len(o.tieredKeys(stored)) == 0 })
 		},
 		"are exempt from retention, and known to repair": func(o *operator, s *site) {
 			s.alter(topic, "retention.ms", "10000")
 			s.topics[topic].giveUp(s.listOffset(topic, latestOffset))
 			r := ackedRecord{time: Epoch.Add(s.c.Now), key: "k", value: "fresh"}
-			s.await("a write", func() bool { return s.tryProduce(topic, &r, nil) })
+			s.Await("a write", func() bool { return s.tryProduce(topic, &r, nil) })
 			s.keepDeleted(time.Hour)
 			s.deleteKept(topic)
 			s.c.RunFor(20 * time.Second)
 			repair := &repairRun{lossClients: s.lossClients, n: s.c.Nodes[0]}
 			repair.n.CrashKeeping(1)
 			o.t.Log(repair.repair(repair.n.Disk, func() {}).Report())
-			s.boot()
+			s.Boot()
 			o.undelete(s, "")
 			s.deleteKept(topic) // neither this nor another retention ends the wait
 			o.undelete(s, "")
@@ -261,24 +261,24 @@ func TestSoftDeletedTopics(t *testing.T) {
 				o.t.Error("the record has expired before consumers could read it")
 			}
 			s.topics[topic].giveUp(r.offset + 1)
-			s.await("retention", func() bool { return s.listOffset(topic, earliestOffset) > r.offset })
+			s.Await("retention", func() bool { return s.listOffset(topic, earliestOffset) > r.offset })
 		},
 		"give way to a transaction": func(o *operator, s *site) {
 			s.keepDeleted(time.Hour)
 			s.alter(topic, "min.insync.replicas", "3")
 			s.c.Nodes[2].Leave()
 			s.c.RunFor(40 * time.Second)
-			s.await("a decided transaction", func() bool {
+			s.Await("a decided transaction", func() bool {
 				txn := s.begin([]string{topic})
 				return txn != nil && s.end(txn, true)
 			})
 			s.deleteKept(topic)
 			s.c.RunFor(50 * time.Second)
-			if len(s.newest().Evictions) > 0 {
+			if len(s.Newest().Evictions) > 0 {
 				o.t.Error("the topic was purged early")
 			}
 			s.giveUpSoftDeleted()()
-			s.boot()
+			s.Boot()
 		},
 		"give way to a low disk": func(o *operator, s *site) {
 			o.softDelete(s, topic, time.Hour, false)

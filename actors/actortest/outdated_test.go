@@ -27,7 +27,7 @@ type outdating struct {
 func newOutdating(t *testing.T, seed uint64, voters int) *outdating {
 	o := &outdating{}
 	o.piloted, o.controllers, o.brokers = newDedicated(t, seed, voters, 3)
-	o.clients = &lossClients{t: t, c: o.Cluster, client: o.NewClient("admin")}
+	o.clients = &lossClients{Scene: newScene(t, o.Cluster, "admin")}
 	o.deleteTopic()
 	o.copies = o.swapDisks(nil)
 	return o
@@ -71,7 +71,7 @@ func (o *outdating) write() {
 func (o *outdating) acknowledges(n *Node, topic string) (created bool) {
 	req := &kmsg.CreateTopicsRequest{Version: 5, TimeoutMillis: 3000,
 		Topics: []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: 1, ReplicationFactor: 1}}}
-	o.clients.ask(func() string { return KafkaAddr(n.ID) }, req, func(r kmsg.Response) bool {
+	o.clients.Ask(func() string { return KafkaAddr(n.ID) }, req, func(r kmsg.Response) bool {
 		created = r.(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode == 0
 		return true
 	})
@@ -250,15 +250,7 @@ func TestOutdatedSideHasChangesToo(t *testing.T) {
 }
 
 // atLevel4 runs a function while all nodes that start support only that level.
-func atLevel4(run func()) { atLevel(cluster.Level4, run) }
-
-// atLevel lets the nodes that start meanwhile support no higher level.
-func atLevel(level cluster.FeatureLevel, run func()) {
-	f := cluster.FeatureOf(cluster.ChronikVersion)
-	defer func(most int16) { f.Max = most }(f.Max)
-	f.Max = int16(level)
-	run()
-}
+func atLevel4(run func()) { AtLevel(cluster.Level4, run) }
 
 func TestOutdatedBrokerIsRecoveredFirstBelowLevel5(t *testing.T) {
 	for _, snapshot := range []bool{false, true} {

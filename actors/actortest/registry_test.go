@@ -24,18 +24,9 @@ func startRegistry(t *testing.T, nodes int) *lossClients {
 	return w
 }
 
-func (w *lossClients) askRegistry(n *Node, method, path, text string) (s schemaapi.Schema, err *schemaapi.Error) {
-	w.t.Helper()
-	done := false
-	w.client.askRegistry(func() string { return KafkaAddr(n.ID) }, method, path, text,
-		func(got schemaapi.Schema, failure *schemaapi.Error) { s, err, done = got, failure, true })
-	w.await(method+" "+path, func() bool { return done })
-	return s, err
-}
-
 func (w *lossClients) registerSchema(n *Node, name string) int32 {
 	w.t.Helper()
-	s, err := w.askRegistry(n, "POST", "/subjects/"+name+"/versions", fixedSchema(name))
+	s, err := w.AskRegistry(n, "POST", "/subjects/"+name+"/versions", fixedSchema(name))
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -45,7 +36,7 @@ func (w *lossClients) registerSchema(n *Node, name string) int32 {
 // expectSchema takes "" for an id that must not be found.
 func (w *lossClients) expectSchema(n *Node, id int32, name string) {
 	w.t.Helper()
-	s, err := w.askRegistry(n, "GET", fmt.Sprint("/schemas/ids/", id), "")
+	s, err := w.AskRegistry(n, "GET", fmt.Sprint("/schemas/ids/", id), "")
 	if (name == "" && err == nil) || (name != "" && s.Text != fixedSchema(name)) {
 		w.t.Fatalf("node %d: id %d names %q (%v), expected %q", n.ID, id, s.Text, err, name)
 	}
@@ -53,7 +44,7 @@ func (w *lossClients) expectSchema(n *Node, id int32, name string) {
 
 func (w *lossClients) registryReplicas() (leader *Node, followers []*Node) {
 	w.c.RunFor(time.Second)
-	p := w.newest().Topics[cluster.SchemasTopic].Partitions[0]
+	p := w.Newest().Topics[cluster.SchemasTopic].Partitions[0]
 	for _, id := range p.Replicas {
 		if n := w.c.Nodes[id-1]; n.View().Leader(p.Group).Leader == id {
 			leader = n
@@ -67,14 +58,14 @@ func (w *lossClients) registryReplicas() (leader *Node, followers []*Node) {
 func TestRegistryFailover(t *testing.T) {
 	w := startRegistry(t, 3)
 	w.expectSchema(w.c.Nodes[1], 1, "")
-	if _, err := w.askRegistry(w.c.Nodes[1], "POST", "/subjects/s/versions", "{"); err == nil || len(w.newest().Topics) > 0 {
+	if _, err := w.AskRegistry(w.c.Nodes[1], "POST", "/subjects/s/versions", "{"); err == nil || len(w.Newest().Topics) > 0 {
 		t.Fatal("the topic exists before the first write")
 	}
 	kept, deleted := w.registerSchema(w.c.Nodes[0], "kept"), w.registerSchema(w.c.Nodes[1], "deleted")
 	leader, others := w.registryReplicas()
 	w.expectSchema(others[0], deleted, "deleted")
 	for _, query := range []string{"", "?permanent=true"} {
-		_, _ = w.askRegistry(others[1], "DELETE", "/subjects/deleted"+query, "")
+		_, _ = w.AskRegistry(others[1], "DELETE", "/subjects/deleted"+query, "")
 	}
 	w.c.RunFor(pause)
 	w.expectSchema(others[0], deleted, "")
@@ -89,20 +80,20 @@ func TestRegistryFailover(t *testing.T) {
 	others[0].Crash()
 	w.expectSchema(others[1], kept, "kept") // from its cache
 	found := ""
-	w.client.askRegistry(w.client.anyBroker, "GET", "/subjects/next/versions/1", "",
+	w.client.askRegistry(w.client.AnyBroker, "GET", "/subjects/next/versions/1", "",
 		func(s schemaapi.Schema, _ *schemaapi.Error) { found = s.Text })
-	w.c.awaitProblem(t, health.RegistryUnavailable, "time out")
+	w.c.AwaitProblem(t, health.RegistryUnavailable, "time out")
 	leader.Start()
-	w.await("the schema", func() bool { return found != "" })
-	w.c.awaitProblem(t, health.RegistryUnavailable, "")
+	w.Await("the schema", func() bool { return found != "" })
+	w.c.AwaitProblem(t, health.RegistryUnavailable, "")
 }
 
 func TestRegistryNeedsLevel4(t *testing.T) {
 	w := startRegistry(t, 1)
 	(&backedUp{Cluster: w.c}).lowerLevel()
 	w.expectSchema(w.c.Nodes[0], 1, "")
-	_, err := w.askRegistry(w.c.Nodes[0], "POST", "/subjects/s/versions", fixedSchema("s"))
-	if err == nil || !strings.Contains(err.Message, "cluster upgrade") || len(w.newest().Topics) > 0 {
+	_, err := w.AskRegistry(w.c.Nodes[0], "POST", "/subjects/s/versions", fixedSchema("s"))
+	if err == nil || !strings.Contains(err.Message, "cluster upgrade") || len(w.Newest().Topics) > 0 {
 		t.Errorf("registering below level 4: %v", err)
 	}
 }
@@ -140,7 +131,7 @@ func TestRegistrySkipsLostIDs(t *testing.T) {
 	t.Run("recover", func(t *testing.T) {
 		w := startRegistry(t, 3)
 		n := w.loseRegistryQuorum()
-		recoverWithPowerCuts(t, n)
+		RecoverWithPowerCuts(t, n)
 		n.Start()
 		w.expectSkipped(n, "kept")
 	})
@@ -158,16 +149,16 @@ func TestRegistrySkipsLostIDs(t *testing.T) {
 		original := newTieredCluster(t, 1)
 		original.registerSchema(original.c.Nodes[0], "kept")
 		copies := []*tieredCluster{original.clone(), original.clone()}
-		original.restartAll()
-		runTogether(original)
+		original.RestartAll()
+		RunTogether(original)
 		if id := original.registerSchema(original.c.Nodes[0], "lost"); id != 2 {
 			t.Fatalf("a restart skipped to id %d", id)
 		}
 		for i, w := range copies {
-			w.boot()
-			runTogether(w)
+			w.Boot()
+			RunTogether(w)
 			if i == 1 {
-				w.alterFence(message.FenceTakeOver)
+				w.AlterFence(message.FenceTakeOver)
 			}
 			n := w.c.Nodes[0]
 			w.expectSkipped(n, "kept")
@@ -180,7 +171,7 @@ func TestRegistrySkipsLostIDs(t *testing.T) {
 		l, firsts := &lostCluster{lossClients: startRegistry(t, 1)}, []string{"", "kept"}
 		var points []*restorepoint.Manifest // the first is older than the topic
 		for _, name := range []string{"kept", "lost"} {
-			points = append(points, l.takePoint())
+			points = append(points, l.TakePoint())
 			l.registerSchema(l.c.Nodes[0], name)
 			l.c.RunFor(2 * time.Second)
 		}
@@ -196,7 +187,7 @@ func TestRegistryIsCapturedAfterTheData(t *testing.T) {
 	w := startRegistry(t, 3)
 	work := &Workload{c: w.c}
 	r := NewRegistrar(work, 0)
-	w.await("schemas", func() bool { return len(r.kept) > 5 })
+	w.Await("schemas", func() bool { return len(r.kept) > 5 })
 	// Captures are spread out, so that schemas are registered and used between any two.
 	w.c.latency = func(m any) time.Duration {
 		if c, ok := m.(*message.Capture); ok && c.Stage == message.CaptureTake {
@@ -205,7 +196,7 @@ func TestRegistryIsCapturedAfterTheData(t *testing.T) {
 		return 0
 	}
 	for range 12 {
-		p, err := readPoint(context.Background(), w.c.Objects.At(ObjectStoreURL), w.takePoint().ID)
+		p, err := readPoint(context.Background(), w.c.Objects.At(ObjectStoreURL), w.TakePoint().ID)
 		if err == nil {
 			err = p.examineSchemas()
 		}

@@ -40,7 +40,7 @@ func newRepairScript(t *testing.T, flushes bool, configs map[string]string) *rep
 	r.n.Start()
 	created := false
 	r.client.CreateTopicWith("t", 1, 1, configs, func() { created = true })
-	r.await("the topic", func() bool { return created })
+	r.Await("the topic", func() bool { return created })
 	return r
 }
 
@@ -57,24 +57,24 @@ func (r *repairRun) send(key, value string, txn *batch.Producer) {
 		req.TransactionID = new("x")
 		txn.Sequence++
 	}
-	r.ask(r.addr, req, func(a kmsg.Response) bool { return a.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0 })
+	r.Ask(r.addr, req, func(a kmsg.Response) bool { return a.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0 })
 }
 
 // transactions writes a record and a marker for each outcome, all in one producer epoch.
 func (r *repairRun) transactions(commits ...bool) {
-	r.ask(r.addr, &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "x", CoordinatorType: 1},
+	r.Ask(r.addr, &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "x", CoordinatorType: 1},
 		func(a kmsg.Response) bool { return a.(*kmsg.FindCoordinatorResponse).ErrorCode == 0 })
 	var p *kmsg.InitProducerIDResponse
-	r.ask(r.addr, &kmsg.InitProducerIDRequest{TransactionalID: new("x"), TransactionTimeoutMillis: 60_000},
+	r.Ask(r.addr, &kmsg.InitProducerIDRequest{TransactionalID: new("x"), TransactionTimeoutMillis: 60_000},
 		func(a kmsg.Response) bool { p = a.(*kmsg.InitProducerIDResponse); return p.ErrorCode == 0 })
 	who := &batch.Producer{ID: kafka.ProducerID(p.ProducerID), Epoch: kafka.ProducerEpoch(p.ProducerEpoch)}
 	for i, commit := range commits {
-		r.ask(r.addr, &kmsg.AddPartitionsToTxnRequest{TransactionalID: "x", ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch,
+		r.Ask(r.addr, &kmsg.AddPartitionsToTxnRequest{TransactionalID: "x", ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch,
 			Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{0}}}}, func(a kmsg.Response) bool {
 			return a.(*kmsg.AddPartitionsToTxnResponse).Topics[0].Partitions[0].ErrorCode == 0
 		})
 		r.send("k", fmt.Sprint(i), who)
-		r.ask(r.addr, &kmsg.EndTxnRequest{TransactionalID: "x", ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Commit: commit},
+		r.Ask(r.addr, &kmsg.EndTxnRequest{TransactionalID: "x", ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Commit: commit},
 			func(a kmsg.Response) bool { return a.(*kmsg.EndTxnResponse).ErrorCode == 0 })
 		r.c.RunFor(50 * time.Millisecond)
 	}
@@ -86,7 +86,7 @@ func (r *repairRun) values(topic string) string {
 		IsolationLevel: 1, MinBytes: 1, MaxWaitMillis: 200, Topics: []kmsg.FetchRequestTopic{{Topic: topic,
 			Partitions: []kmsg.FetchRequestTopicPartition{{PartitionMaxBytes: 1 << 20, CurrentLeaderEpoch: -1}}}}}
 	next := &req.Topics[0].Partitions[0].FetchOffset
-	r.ask(r.addr, req, func(resp kmsg.Response) bool {
+	r.Ask(r.addr, req, func(resp kmsg.Response) bool {
 		a := &resp.(*kmsg.FetchResponse).Topics[0].Partitions[0]
 		*next = max(log.add(a, *next), a.LogStartOffset)
 		return a.ErrorCode == 0 && *next >= a.HighWatermark
@@ -190,7 +190,7 @@ func TestRepairIssuesNoProducerIDTwice(t *testing.T) {
 		r.n.CrashKeeping(1)
 		r.remove(lost...)
 		r.repairAndStart()
-		r.ask(r.addr, &kmsg.InitProducerIDRequest{}, func(a kmsg.Response) bool {
+		r.Ask(r.addr, &kmsg.InitProducerIDRequest{}, func(a kmsg.Response) bool {
 			p := a.(*kmsg.InitProducerIDResponse)
 			ids[i] = p.ProducerID
 			return p.ErrorCode == 0
@@ -212,7 +212,7 @@ func TestRepairPausesRetention(t *testing.T) {
 	r.wantValues("t", "a", plan)
 	r.remove("data/set-aside-1/" + wal.LossReportName)
 	r.c.RunFor(30 * time.Second)
-	r.ask(r.addr, &kmsg.ListOffsetsRequest{Version: 1, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{Topic: "t",
+	r.Ask(r.addr, &kmsg.ListOffsetsRequest{Version: 1, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{Topic: "t",
 		Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Timestamp: -2}}}}},
 		func(a kmsg.Response) bool { return a.(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].Offset == 1 })
 }

@@ -15,7 +15,7 @@ func TestRepairOfRenamedTopic(t *testing.T) {
 	r.send("b", "kept", nil)
 	r.n.ask(t, message.CmdAlterLink, message.AlterLink{Mirrors: []message.MirrorChange{{Topic: "t",
 		StoredAs: r.n.View().Image().Topics["t"].ID, Mirror: cluster.Mirror{State: cluster.Fenced, DivergedFrom: "t"}}}})
-	r.await("the rename", func() bool { return r.n.View().Image().Topics["t.diverged-1"] != nil })
+	r.Await("the rename", func() bool { return r.n.View().Image().Topics["t.diverged-1"] != nil })
 	r.nextFile()
 	r.n.CrashKeeping(1)
 	r.corruptBatches("data/", func(h *batch.Header) bool { return h.BaseOffset == 0 })

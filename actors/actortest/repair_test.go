@@ -41,11 +41,11 @@ func newRepairRun(t *testing.T, nodes int) *repairRun {
 		n.Settings.Kafka["log.roll.ms"] = "3000"
 		n.Start()
 	}
-	r := &repairRun{lossClients: &lossClients{t: t, c: c, client: c.NewClient("admin")}, n: c.Nodes[0]}
+	r := &repairRun{lossClients: &lossClients{Scene: newScene(t, c, "admin")}, n: c.Nodes[0]}
 	r.client.CreateTopic("t", 1, int16(nodes), func() { r.produce(c.NewClient("producer"), 0) })
-	r.await("records", func() bool { return len(r.acks) >= 80 })
+	r.Await("records", func() bool { return len(r.acks) >= 80 })
 	r.older = r.n.Disk.Kill()
-	r.await("more records", func() bool { return len(r.acks) >= 200 })
+	r.Await("more records", func() bool { return len(r.acks) >= 200 })
 	r.paused = true
 	c.RunFor(2 * time.Second)
 	r.n.CrashKeeping(1)
@@ -122,7 +122,7 @@ func (r *repairRun) fetchAll() map[int64]string {
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: "t", Partitions: []kmsg.FetchRequestTopicPartition{
 		{PartitionMaxBytes: 1 << 24, CurrentLeaderEpoch: -1}}}}
 	next := &req.Topics[0].Partitions[0].FetchOffset
-	r.ask(func() string { id, _ := r.leader(0); return KafkaAddr(id) }, req, func(resp kmsg.Response) bool {
+	r.Ask(func() string { id, _ := r.leader(0); return KafkaAddr(id) }, req, func(resp kmsg.Response) bool {
 		p := resp.(*kmsg.FetchResponse).Topics[0].Partitions[0]
 		for h, raw := range batch.Split(p.RecordBatches) {
 			for record := range batch.Records(raw) {
@@ -173,7 +173,7 @@ func TestRepairKeepsWhatIsIntact(t *testing.T) {
 			}
 			r.n.Start()
 			r.paused = false
-			r.await("new records", func() bool { return len(r.acks) > acked+60 })
+			r.Await("new records", func() bool { return len(r.acks) > acked+60 })
 			acks := r.acks
 			x := plan.Partitions[0]
 			lost := 0
@@ -212,10 +212,10 @@ func TestRepairedPartitionCanBeReplicated(t *testing.T) {
 	other.Settings.Peers, other.Settings.Join = nil, r.n.Settings.RaftAddr
 	r.c.Nodes = append(r.c.Nodes, other)
 	other.Start()
-	r.await("the second node", func() bool { return len(other.View().Image().Nodes) == 2 })
+	r.Await("the second node", func() bool { return len(other.View().Image().Nodes) == 2 })
 	r.n.ask(t, message.CmdReassign, message.Reassign{Topics: []message.ReassignTopic{{Name: "t",
 		Partitions: []message.ReassignPartition{{Replicas: []int32{2}}}}}})
-	r.await("the move", func() bool { id, _ := r.leader(0); return id == 2 })
+	r.Await("the move", func() bool { id, _ := r.leader(0); return id == 2 })
 	if got := r.fetchAll(); !maps.Equal(got, want) {
 		t.Fatalf("%d of %d records", len(got), len(want))
 	}
@@ -240,7 +240,7 @@ func TestRepairedMemberDoesNotVote(t *testing.T) {
 	r := newRepairRun(t, 3)
 	behind, intact := r.n, r.c.Nodes[1]
 	r.n, r.paused = r.c.Nodes[2], false
-	r.await("records on two nodes", func() bool { return len(r.acks) > 230 })
+	r.Await("records on two nodes", func() bool { return len(r.acks) > 230 })
 	r.paused = true
 	intact.Crash()
 	r.n.Crash()
@@ -258,7 +258,7 @@ func TestRepairedMemberDoesNotVote(t *testing.T) {
 		t.Fatalf("node %d leads", id)
 	}
 	intact.Start()
-	r.await("full redundancy", func() bool { return (&Wiper{w: &Workload{c: r.c}}).Redundant() == "" })
+	r.Await("full redundancy", func() bool { return (&Wiper{w: &Workload{c: r.c}}).Redundant() == "" })
 	values := r.fetchAll()
 	for _, a := range r.acks {
 		if values[a.offset] != a.value {
@@ -280,7 +280,7 @@ func TestUnexplainedSegmentsAreSetAside(t *testing.T) {
 		t.Fatal(got, conditions.Of(health.DataSetAside))
 	}
 	r.remove("data/set-aside-1")
-	r.await("the condition to end", func() bool { return len(conditions.Of(health.DataSetAside)) == 0 })
+	r.Await("the condition to end", func() bool { return len(conditions.Of(health.DataSetAside)) == 0 })
 }
 
 func TestOutdatedIdentityOrSnapshotIsRefused(t *testing.T) {

@@ -45,16 +45,16 @@ func newSameEpoch(t *testing.T, nodes int) *sameEpoch {
 		}
 		n.Start()
 	}
-	p := &sameEpoch{lossClients: &lossClients{t: t, c: c, client: c.NewClient("producer")}}
+	p := &sameEpoch{lossClients: &lossClients{Scene: newScene(t, c, "producer")}}
 	p.client.CreateTopic("t", 1, 1, func() {})
 	for kind := range int8(2) {
-		p.ask(p.client.anyBroker, &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "g", CoordinatorType: kind},
+		p.Ask(p.client.AnyBroker, &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "g", CoordinatorType: kind},
 			func(r kmsg.Response) bool { return r.(*kmsg.FindCoordinatorResponse).ErrorCode == 0 })
 	}
-	p.await("the topic", func() bool { return p.newest().Topics["t"] != nil })
+	p.Await("the topic", func() bool { return p.Newest().Topics["t"] != nil })
 	req := &kmsg.InitProducerIDRequest{Version: 4, TransactionalID: new(sameEpochID), ProducerID: -1, ProducerEpoch: -1,
 		TransactionTimeoutMillis: 600_000}
-	p.ask(p.at(transaction.TopicName), req, func(r kmsg.Response) bool {
+	p.Ask(p.at(transaction.TopicName), req, func(r kmsg.Response) bool {
 		p.id = r.(*kmsg.InitProducerIDResponse).ProducerID
 		return r.(*kmsg.InitProducerIDResponse).ErrorCode == 0
 	})
@@ -62,11 +62,11 @@ func newSameEpoch(t *testing.T, nodes int) *sameEpoch {
 }
 
 func (p *sameEpoch) partition(topic string) *cluster.Partition {
-	return p.newest().Topics[topic].Partitions[0]
+	return p.Newest().Topics[topic].Partitions[0]
 }
 
 func (p *sameEpoch) at(topic string) func() string {
-	return func() string { addr, _ := p.leaderOf(p.partition(topic)); return addr }
+	return func() string { addr, _ := p.LeaderOf(p.partition(topic)); return addr }
 }
 
 // place moves a topic to some nodes, of which the first leads.
@@ -75,10 +75,10 @@ func (p *sameEpoch) place(topic string, nodes ...int32) {
 		req := &kmsg.AlterPartitionAssignmentsRequest{TimeoutMillis: 3000,
 			Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic,
 				Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: replicas}}}}}
-		p.ask(p.client.anyBroker, req, func(r kmsg.Response) bool {
+		p.Ask(p.client.AnyBroker, req, func(r kmsg.Response) bool {
 			return r.(*kmsg.AlterPartitionAssignmentsResponse).ErrorCode == 0
 		})
-		p.await("the move of "+topic, func() bool {
+		p.Await("the move of "+topic, func() bool {
 			now := p.partition(topic)
 			return now.Target == nil && fmt.Sprint(now.Replicas) == fmt.Sprint(replicas)
 		})
@@ -89,11 +89,11 @@ func (p *sameEpoch) begin() {
 	p.count++
 	add := &kmsg.AddPartitionsToTxnRequest{TransactionalID: sameEpochID, ProducerID: p.id,
 		Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{0}}}}
-	p.ask(p.at(transaction.TopicName), add, func(r kmsg.Response) bool {
+	p.Ask(p.at(transaction.TopicName), add, func(r kmsg.Response) bool {
 		return r.(*kmsg.AddPartitionsToTxnResponse).Topics[0].Partitions[0].ErrorCode == 0
 	})
 	addOffsets := &kmsg.AddOffsetsToTxnRequest{TransactionalID: sameEpochID, ProducerID: p.id, Group: "g"}
-	p.ask(p.at(transaction.TopicName), addOffsets, func(r kmsg.Response) bool {
+	p.Ask(p.at(transaction.TopicName), addOffsets, func(r kmsg.Response) bool {
 		return r.(*kmsg.AddOffsetsToTxnResponse).ErrorCode == 0
 	})
 	who := &batch.Producer{ID: kafka.ProducerID(p.id), Sequence: kafka.Sequence(p.count - 1)}
@@ -101,13 +101,13 @@ func (p *sameEpoch) begin() {
 		[]batch.Record{{Timestamp: kafka.Timestamp(Epoch.UnixMilli()), Value: fmt.Append(nil, p.count)}})
 	produce := &kmsg.ProduceRequest{Version: 8, TransactionID: new(sameEpochID), Acks: -1, TimeoutMillis: 3000,
 		Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: raw}}}}}
-	p.ask(p.at("t"), produce, func(r kmsg.Response) bool {
+	p.Ask(p.at("t"), produce, func(r kmsg.Response) bool {
 		return r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0
 	})
 	commit := &kmsg.TxnOffsetCommitRequest{TransactionalID: sameEpochID, Group: "g", ProducerID: p.id,
 		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: "t",
 			Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: int64(p.count)}}}}}
-	p.ask(p.at(group.TopicName), commit, func(r kmsg.Response) bool {
+	p.Ask(p.at(group.TopicName), commit, func(r kmsg.Response) bool {
 		return r.(*kmsg.TxnOffsetCommitResponse).Topics[0].Partitions[0].ErrorCode == 0
 	})
 }
@@ -115,7 +115,7 @@ func (p *sameEpoch) begin() {
 // end calls decided as soon as the outcome is acknowledged.
 func (p *sameEpoch) end(commit bool, decided func()) {
 	req := &kmsg.EndTxnRequest{Version: 1, TransactionalID: sameEpochID, ProducerID: p.id, Commit: commit}
-	p.ask(p.at(transaction.TopicName), req, func(r kmsg.Response) bool {
+	p.Ask(p.at(transaction.TopicName), req, func(r kmsg.Response) bool {
 		ok := r.(*kmsg.EndTxnResponse).ErrorCode == 0
 		if ok {
 			decided()
@@ -128,7 +128,7 @@ func (p *sameEpoch) end(commit bool, decided func()) {
 func (p *sameEpoch) expect(committed bool) {
 	p.t.Helper()
 	p.c.RunFor(lateFaults)
-	p.ask(p.at(transaction.TopicName), &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{sameEpochID}},
+	p.Ask(p.at(transaction.TopicName), &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{sameEpochID}},
 		func(r kmsg.Response) bool {
 			return strings.HasPrefix(r.(*kmsg.DescribeTransactionsResponse).TransactionStates[0].State, "Complete")
 		})
@@ -143,7 +143,7 @@ func (p *sameEpoch) expect(committed bool) {
 	var offset int64
 	fetch := &kmsg.OffsetFetchRequest{Version: 5, Group: "g",
 		Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: []int32{0}}}}
-	p.ask(p.at(group.TopicName), fetch, func(r kmsg.Response) bool {
+	p.Ask(p.at(group.TopicName), fetch, func(r kmsg.Response) bool {
 		for _, topic := range r.(*kmsg.OffsetFetchResponse).Topics {
 			offset = topic.Partitions[0].Offset
 		}
@@ -190,7 +190,7 @@ func TestRepeatedDecisionEndsOnlyItsTransaction(t *testing.T) {
 				for _, n := range nodes {
 					n.Leave()
 				}
-				recoverWithPowerCuts(t, nodes[0])
+				RecoverWithPowerCuts(t, nodes[0])
 				nodes[0].Return()
 			} else {
 				p.c.RunFor(lateFaults)

@@ -49,15 +49,15 @@ func restoreAcrossTopologies(l *lostCluster) {
 			n.Start()
 		}
 		l.verify(w, l.idle, rows)
-		w.awaitIndependence()
-		if p := (&piloted{c, l.t}); !p.rolesHold() || len(w.newest().Topics["t"].Partitions[0].Replicas) != 3 {
-			l.t.Fatalf("voters %v, partition %+v", w.newest().MetaVoters, w.newest().Topics["t"].Partitions[0])
+		w.AwaitIndependence()
+		if p := (&piloted{c, l.t}); !p.rolesHold() || len(w.Newest().Topics["t"].Partitions[0].Replicas) != 3 {
+			l.t.Fatalf("voters %v, partition %+v", w.Newest().MetaVoters, w.Newest().Topics["t"].Partitions[0])
 		}
-		w.takePoint()
+		w.TakePoint()
 		single := l.successor(1, l.idle)
 		single.c.Nodes[0].Settings.RestoreFrom = c.Nodes[0].Settings.ObjectStore
 		single.c.Objects.Before = withoutSource
-		single.restartAll()
+		single.RestartAll()
 		l.verify(single, l.idle, rows)
 	}
 }
@@ -70,9 +70,9 @@ func TestRestoreGoesByTheBrokersSettings(t *testing.T) {
 	l := oldRecords(t)
 	old := &l.c.Nodes[0].Settings
 	old.Kafka = config.Merge(old.Kafka, lost)
-	l.restartAll()
+	l.RestartAll()
 	l.expectOffsets("t", 0, 1, 2)
-	l.idle = l.takePoint()
+	l.idle = l.TakePoint()
 
 	w := l.successor(3, l.idle)
 	controllers, brokers := w.c.Dedicate(1)
@@ -84,14 +84,14 @@ func TestRestoreGoesByTheBrokersSettings(t *testing.T) {
 	delete(file, retention)
 	for _, name := range []string{offsets, authorizer} {
 		delete(file, name)
-		w.restartAll()
+		w.RestartAll()
 		w.awaitObstacle(name)
 		file[name] = lost[name]
 	}
 	brokers[1].Crash()
 	brokers[1].Start()
 	w.expectOffsets("t", 0, 1, 2)
-	if got := w.newest().Topics["t"].Configs["retention.ms"]; got != "-1" {
+	if got := w.Newest().Topics["t"].Configs["retention.ms"]; got != "-1" {
 		t.Errorf("retention.ms is %q", got)
 	}
 }

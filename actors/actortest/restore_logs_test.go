@@ -26,29 +26,16 @@ type servedRecord struct {
 	key, value []byte
 }
 
-// leaderOf returns the address of a node that believes that it leads a partition, and its leader epoch.
-func (w *lossClients) leaderOf(p *cluster.Partition) (addr string, epoch kafka.LeaderEpoch) {
-	addr = KafkaAddr(1)
-	for _, n := range w.c.Nodes {
-		if v := n.View(); v != nil {
-			if l := v.Leader(p.Group); l.Leader == v.NodeID && kafka.LeaderEpoch(l.Term) > epoch {
-				addr, epoch = KafkaAddr(n.ID), kafka.LeaderEpoch(l.Term)
-			}
-		}
-	}
-	return addr, epoch
-}
-
 // readCommitted reads a partition up to its last stable offset.
 func (w *lossClients) readCommitted(topic string, p *cluster.Partition) *servedLog {
 	w.t.Helper()
 	log := &servedLog{}
-	leader := func() (addr string) { addr, log.epoch = w.leaderOf(p); return addr }
+	leader := func() (addr string) { addr, log.epoch = w.LeaderOf(p); return addr }
 	list := kmsg.NewPtrListOffsetsRequest()
 	list.Version, list.Topics = 4, []kmsg.ListOffsetsRequestTopic{{Topic: topic,
 		Partitions: []kmsg.ListOffsetsRequestTopicPartition{
 			{Partition: int32(p.Index), Timestamp: -2, CurrentLeaderEpoch: -1}}}}
-	w.ask(leader, list, func(r kmsg.Response) bool {
+	w.Ask(leader, list, func(r kmsg.Response) bool {
 		a := r.(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0]
 		log.start = a.Offset
 		return a.ErrorCode == 0
@@ -63,7 +50,7 @@ func (w *lossClients) readCommitted(topic string, p *cluster.Partition) *servedL
 		{Partition: int32(p.Index), FetchOffset: log.start, PartitionMaxBytes: 1 << 24, CurrentLeaderEpoch: -1}}}}
 	next := &req.Topics[0].Partitions[0].FetchOffset
 	for done := false; !done; {
-		w.ask(leader, req, func(r kmsg.Response) bool {
+		w.Ask(leader, req, func(r kmsg.Response) bool {
 			a := &r.(*kmsg.FetchResponse).Topics[0].Partitions[0]
 			from := *next
 			if a.ErrorCode == 0 {
@@ -121,8 +108,8 @@ func (l *servedLog) below(end int64, compacted bool) (out []string) {
 // readAll reads all partitions of the topics that are not internal.
 func (w *lossClients) readAll() map[string][]*servedLog {
 	w.t.Helper()
-	w.await("metadata", func() bool { return w.newest() != nil && len(w.newest().Topics) > 0 })
-	im, logs := w.newest(), map[string][]*servedLog{}
+	w.Await("metadata", func() bool { return w.Newest() != nil && len(w.Newest().Topics) > 0 })
+	im, logs := w.Newest(), map[string][]*servedLog{}
 	for _, name := range slices.Sorted(maps.Keys(im.Topics)) {
 		if t := im.Topics[name]; !t.Internal {
 			for _, p := range t.Partitions {

@@ -21,12 +21,12 @@ import (
 
 // restoreCorruptState flips a bit in the offset commits and transaction states of a point with open transactions.
 func restoreCorruptState(l *lostCluster) {
-	rows, im := l.rows(l.busy), l.newest()
+	rows, im := l.rows(l.busy), l.Newest()
 	flip := func() {
 		for id, row := range rows {
 			if name := im.ByID[id.Topic].Name; name == group.TopicName || name == transaction.TopicName {
 				for _, o := range row.Pieces {
-					flipStoredBit(l.t, l.c.Objects.At(ObjectStoreURL), o.Key, o.At+30)
+					FlipStoredBit(l.t, l.c.Objects.At(ObjectStoreURL), o.Key, o.At+30)
 				}
 			}
 		}
@@ -34,32 +34,32 @@ func restoreCorruptState(l *lostCluster) {
 	flip()
 	defer flip()
 	w := l.successor(1, l.busy)
-	w.restartAll()
-	w.c.awaitProblem(l.t, health.RestoreIncomplete, "is corrupt")
-	w.c.awaitProblem(l.t, health.RestoreNeedsSource, ObjectStoreURL)
+	w.RestartAll()
+	w.c.AwaitProblem(l.t, health.RestoreIncomplete, "is corrupt")
+	w.c.AwaitProblem(l.t, health.RestoreNeedsSource, ObjectStoreURL)
 
 	w = l.successor(3, l.busy)
 	w.restartPartial(true)
 	l.verify(w, l.busy, rows)
-	w.c.awaitProblem(l.t, health.RestoreIncomplete, group.TopicName)
-	w.c.awaitProblem(l.t, health.RestoreNeedsSource, "")
+	w.c.AwaitProblem(l.t, health.RestoreIncomplete, group.TopicName)
+	w.c.AwaitProblem(l.t, health.RestoreNeedsSource, "")
 	for _, n := range w.c.Nodes { // the coordinators load logs that end in a gap
 		addr := func() string { return KafkaAddr(n.ID) }
-		w.ask(addr, kmsg.NewPtrListGroupsRequest(),
+		w.Ask(addr, kmsg.NewPtrListGroupsRequest(),
 			func(r kmsg.Response) bool { return r.(*kmsg.ListGroupsResponse).ErrorCode == 0 })
-		w.ask(addr, kmsg.NewPtrListTransactionsRequest(),
+		w.Ask(addr, kmsg.NewPtrListTransactionsRequest(),
 			func(r kmsg.Response) bool { return r.(*kmsg.ListTransactionsResponse).ErrorCode == 0 })
 	}
 	w.restartPartial(false)
-	w.takePoint()
-	w.c.awaitProblem(l.t, health.RestoreIncomplete, "")
+	w.TakePoint()
+	w.c.AwaitProblem(l.t, health.RestoreIncomplete, "")
 }
 
 func (w *lossClients) restartPartial(partial bool) {
 	for _, n := range w.c.Nodes {
 		n.Settings.RestorePartial = partial
 	}
-	w.restartAll()
+	w.RestartAll()
 }
 
 // restoreCorruptPart: the partitions of one node start empty, and the others are whole.
@@ -73,12 +73,12 @@ func restoreCorruptPart(l *lostCluster) {
 		}); err != nil {
 			l.t.Fatal(err)
 		}
-		flipStoredBit(l.t, source, part.Key, 20)
+		FlipStoredBit(l.t, source, part.Key, 20)
 		w := l.successor(1, l.idle)
 		w.restartPartial(true)
-		w.awaitIndependence()
-		w.c.awaitProblem(l.t, health.RestoreIncomplete, "all records")
-		topic := w.newest().Topics["t"]
+		w.AwaitIndependence()
+		w.c.AwaitProblem(l.t, health.RestoreIncomplete, "all records")
+		topic := w.Newest().Topics["t"]
 		for i, got := range w.readEnded("t") {
 			id := restorepoint.PartitionID{Topic: topic.ID, Index: topic.Partitions[i].Index}
 			want := l.logs["t"][i].below(rows[id].End, false)
@@ -89,7 +89,7 @@ func restoreCorruptPart(l *lostCluster) {
 				l.t.Errorf("t-%d has %d records, expected %d", i, len(got.records), len(want))
 			}
 		}
-		flipStoredBit(l.t, source, part.Key, 20)
+		FlipStoredBit(l.t, source, part.Key, 20)
 	}
 }
 
@@ -99,13 +99,13 @@ func oldRecords(t *testing.T) *lostCluster {
 	settings := l.c.Nodes[0].Settings.Kafka
 	delete(settings, "log.retention.ms")
 	settings["log.retention.hours"], settings["log.retention.check.interval.ms"] = "-1", "100"
-	l.restartAll()
+	l.RestartAll()
 	created := false
 	l.client.CreateTopicWith("t", 1, 1, nil, func() { created = true })
-	l.await("the topic", func() bool { return created })
+	l.Await("the topic", func() bool { return created })
 	for i := range 3 {
-		l.send("t", Epoch.AddDate(0, i-3, 0))
-		l.idle = l.takePoint()
+		l.Send("t", Epoch.AddDate(0, i-3, 0))
+		l.idle = l.TakePoint()
 	}
 	return l
 }
@@ -155,7 +155,7 @@ func TestRestoreWithoutConfigFile(t *testing.T) {
 		} else {
 			l.recordRetention("")
 		}
-		w.restartAll()
+		w.RestartAll()
 		w.expectOffsets("t", 0, 1, 2)
 	}
 }
@@ -164,40 +164,40 @@ func TestRestoreTopicWithExpiredRecords(t *testing.T) {
 	l := oldRecords(t)
 	l.recordRetention("604800000")
 	delete(l.c.Nodes[0].Settings.Kafka, "log.retention.hours")
-	l.restartAll()
+	l.RestartAll()
 	l.expectOffsets("t")
 	r := message.BackupRequest{Op: message.BackupRestoreTopic, Topic: "t", As: "all"}
-	if task := l.runBackupTask(r); task.Lifted["retention.ms"] != "604800000" {
+	if task := l.RunBackupTask(r); task.Lifted["retention.ms"] != "604800000" {
 		t.Errorf("%+v", task)
 	}
 	l.expectOffsets("all", 0, 1, 2)
 	r.As, r.Configs = "recent", map[string]string{"retention.ms": fmt.Sprint(45 * 24 * 3600 * 1000)}
-	l.runBackupTask(r)
+	l.RunBackupTask(r)
 	l.expectOffsets("recent", 2)
 	r.As, r.Configs = "invalid", map[string]string{"retention": "1"}
-	if task := l.runBackupTask(r); !strings.Contains(task.Error, "Unknown topic config") {
+	if task := l.RunBackupTask(r); !strings.Contains(task.Error, "Unknown topic config") {
 		t.Errorf("%+v", task)
 	}
 }
 
 func TestRestoreTopicPartially(t *testing.T) {
 	l := oldRecords(t)
-	for i, o := range l.rows(l.idle)[restorepoint.PartitionID{Topic: l.newest().Topics["t"].ID}].Pieces {
-		flipStoredBit(t, l.c.Objects.At(ObjectStoreURL), o.Key, o.At+65)
+	for i, o := range l.rows(l.idle)[restorepoint.PartitionID{Topic: l.Newest().Topics["t"].ID}].Pieces {
+		FlipStoredBit(t, l.c.Objects.At(ObjectStoreURL), o.Key, o.At+65)
 		r := message.BackupRequest{Op: message.BackupRestoreTopic, Topic: "t", As: fmt.Sprint("without-", i)}
-		if task := l.runBackupTask(r); !strings.Contains(task.Error, "--partial") {
+		if task := l.RunBackupTask(r); !strings.Contains(task.Error, "--partial") {
 			t.Fatalf("%+v", task)
 		}
 		r.Partial = true
 		want := fmt.Sprintf("t-0: offsets %d to %d (object %s)", i, i, o.Key)
-		if task := l.runBackupTask(r); !slices.Equal(task.Missing, []string{want}) {
+		if task := l.RunBackupTask(r); !slices.Equal(task.Missing, []string{want}) {
 			t.Errorf("%+v, expected %s", task, want)
 		}
 		l.expectOffsets(r.As, slices.Delete([]int64{0, 1, 2}, i, i+1)...)
-		l.send(r.As, Epoch)
-		l.restartAll()
+		l.Send(r.As, Epoch)
+		l.RestartAll()
 		l.expectOffsets(r.As, slices.Delete([]int64{0, 1, 2, 3}, i, i+1)...)
-		flipStoredBit(t, l.c.Objects.At(ObjectStoreURL), o.Key, o.At+65)
+		FlipStoredBit(t, l.c.Objects.At(ObjectStoreURL), o.Key, o.At+65)
 	}
 }
 
@@ -205,10 +205,10 @@ func TestRestoreTopicQuickly(t *testing.T) {
 	l := oldRecords(t)
 	l.recordRetention("31536000000") // a year, which no record has reached
 	delete(l.c.Nodes[0].Settings.Kafka, "log.retention.hours")
-	l.restartAll()
+	l.RestartAll()
 	l.expectOffsets("t")
 	store := l.c.Objects.At(ObjectStoreURL)
-	o := l.rows(l.idle)[restorepoint.PartitionID{Topic: l.newest().Topics["t"].ID}].Pieces[0]
+	o := l.rows(l.idle)[restorepoint.PartitionID{Topic: l.Newest().Topics["t"].ID}].Pieces[0]
 	reads := 0
 	l.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
 		if op == objectstore.OpGet && key == o.Key {
@@ -217,23 +217,23 @@ func TestRestoreTopicQuickly(t *testing.T) {
 		return nil
 	}
 	r := message.BackupRequest{Op: message.BackupRestoreTopic, Topic: "t", As: "verified"}
-	l.runBackupTask(r)
+	l.RunBackupTask(r)
 	twice := reads
 	r.As, r.Quick = "quick", true
-	if task := l.runBackupTask(r); task.Error != "" || task.Lifted["retention.ms"] == "" || 2*(reads-twice) != twice {
+	if task := l.RunBackupTask(r); task.Error != "" || task.Lifted["retention.ms"] == "" || 2*(reads-twice) != twice {
 		t.Errorf("%d downloads instead of %d: %+v", reads-twice, twice, task)
 	}
 	l.expectOffsets("quick", 0, 1, 2)
 
-	flipStoredBit(t, store, o.Key, o.At+65)
+	FlipStoredBit(t, store, o.Key, o.At+65)
 	r.As = "corrupt"
-	if task := l.runBackupTask(r); !strings.Contains(task.Error, o.Key) || task.Phase != backup.PhaseStopped {
+	if task := l.RunBackupTask(r); !strings.Contains(task.Error, o.Key) || task.Phase != backup.PhaseStopped {
 		t.Errorf("%+v", task)
 	}
 	l.c.RunFor(10 * time.Second) // until its retries are rare
-	flipStoredBit(t, store, o.Key, o.At+65)
+	FlipStoredBit(t, store, o.Key, o.At+65)
 	r.As = "intact"
-	if task := l.runBackupTask(r); task.Error != "" {
+	if task := l.RunBackupTask(r); task.Error != "" {
 		t.Errorf("beside a stopped restore: %+v", task)
 	}
 	l.c.RunFor(20 * time.Second)
@@ -243,27 +243,27 @@ func TestRestoreTopicQuickly(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.As = "missing"
-	if task := l.runBackupTask(r); !strings.Contains(task.Error, o.Key) || l.newest().Topics[r.As] != nil {
+	if task := l.RunBackupTask(r); !strings.Contains(task.Error, o.Key) || l.Newest().Topics[r.As] != nil {
 		t.Errorf("%+v", task)
 	}
 }
 
 func TestQuickRestoreFailsOnAnyNode(t *testing.T) {
 	l := &lostCluster{lossClients: newRestoreCluster(t, 1, 3, nil, ObjectStoreURL)}
-	l.restartAll()
+	l.RestartAll()
 	created := false
 	l.client.CreateTopicWith("t", 1, 1, nil, func() { created = true })
-	l.await("the topic", func() bool { return created })
-	l.send("t", Epoch)
-	o := l.rows(l.takePoint())[restorepoint.PartitionID{Topic: l.newest().Topics["t"].ID}].Pieces[0]
-	flipStoredBit(t, l.c.Objects.At(ObjectStoreURL), o.Key, o.At+65)
+	l.Await("the topic", func() bool { return created })
+	l.Send("t", Epoch)
+	o := l.rows(l.TakePoint())[restorepoint.PartitionID{Topic: l.Newest().Topics["t"].ID}].Pieces[0]
+	FlipStoredBit(t, l.c.Objects.At(ObjectStoreURL), o.Key, o.At+65)
 	nodes := map[kafka.NodeID]bool{}
 	for i := range 6 {
 		r := message.BackupRequest{Op: message.BackupRestoreTopic, Topic: "t", As: fmt.Sprint("copy-", i), Quick: true}
-		if task := l.runBackupTask(r); task.Phase != backup.PhaseStopped || !strings.Contains(task.Error, r.As+"-0") {
+		if task := l.RunBackupTask(r); task.Phase != backup.PhaseStopped || !strings.Contains(task.Error, r.As+"-0") {
 			t.Fatalf("%+v", task)
 		}
-		nodes[l.newest().Topics[r.As].Partitions[0].Replicas[0]] = true
+		nodes[l.Newest().Topics[r.As].Partitions[0].Replicas[0]] = true
 	}
 	if len(nodes) < 2 {
 		t.Errorf("all copies were placed on %v", nodes)

@@ -2,28 +2,15 @@ package actortest
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
-	"testing/cryptotest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"chronik/actors/api/admincall"
-	"chronik/actors/cluster"
-	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restorepoint"
-	"chronik/protocol"
-	"chronik/protocol/batch"
-	"chronik/protocol/config"
-	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
-	"chronik/wal"
 )
 
 const (
@@ -42,28 +29,6 @@ type lostCluster struct {
 	restores   int
 }
 
-// newRestoreCluster prepares a cluster with an object store.
-func newRestoreCluster(t *testing.T, seed uint64, nodes int, stores *ObjectStores, url string) *lossClients {
-	c := NewCluster(seed, nodes)
-	c.Brief = true
-	cryptotest.SetGlobalRandom(t, seed)
-	if os.Getenv("CHRONIK_SIM_TELL") != "" {
-		c.Tell(func(line string) { fmt.Println(line) })
-	}
-	Watch(c)
-	c.UseObjectStore(stores, url)
-	t.Cleanup(c.EndJobs)
-	for _, n := range c.Nodes {
-		n.Settings.Kafka["remote.log.manager.task.interval.ms"] = "200"
-		n.Settings.Kafka["object.store.sweep.interval.ms"] = "1000"
-		n.Settings.Kafka["object.store.delete.delay.ms"] = "0"
-		if nodes == 1 {
-			n.Settings.Mode = config.Standalone
-		}
-	}
-	return &lossClients{t: t, c: c, client: c.NewClient("admin")}
-}
-
 func runLostCluster(t *testing.T, seed uint64) *lostCluster {
 	l := &lostCluster{lossClients: newRestoreCluster(t, seed, 3, nil, ObjectStoreURL)}
 	for _, n := range l.c.Nodes {
@@ -72,90 +37,26 @@ func runLostCluster(t *testing.T, seed uint64) *lostCluster {
 	created := false
 	l.client.CreateTopicWith(historyTopic, 1, 3, map[string]string{"remote.storage.enable": "true",
 		"local.retention.bytes": "1", "retention.ms": "-1", "min.insync.replicas": "2"}, func() { created = true })
-	l.await("the tiered topic", func() bool { return created && l.newest().Topics[historyTopic] != nil })
+	l.Await("the tiered topic", func() bool { return created && l.Newest().Topics[historyTopic] != nil })
 	for i := range historySegments {
-		l.send(historyTopic, Epoch.Add(time.Duration(i-historySegments)*time.Minute))
+		l.Send(historyTopic, Epoch.Add(time.Duration(i-historySegments)*time.Minute))
 	}
 	l.client.CreateTopic("t", partitions, 3, func() { l.work = NewWorkload(l.c, "t", partitions, 1) })
-	l.await("work", func() bool { return l.work != nil && l.work.Transactions() >= 10 })
-	l.await("a page of tiered objects", func() bool {
+	l.Await("work", func() bool { return l.work != nil && l.work.Transactions() >= 10 })
+	l.Await("a page of tiered objects", func() bool {
 		return slices.ContainsFunc(l.keys(ObjectStoreURL),
 			func(k string) bool { return strings.HasSuffix(k, ".index1") })
 	})
-	l.busy = l.takePoint()
+	l.busy = l.TakePoint()
 	l.c.RunFor(time.Second)
 	l.work.Stop()
-	l.await("the end of the work", l.work.Settled)
-	l.idle = l.takePoint()
+	l.Await("the end of the work", l.work.Settled)
+	l.idle = l.TakePoint()
 	for range 2 { // clients see leader epochs that no point has
-		l.restartAll()
+		l.RestartAll()
 		l.logs = l.readAll()
 	}
 	return l
-}
-
-// runBackupTask does what the backup command does: it hands a request to the metadata leader, and follows its task.
-func (w *lossClients) runBackupTask(r message.BackupRequest) (task admincall.BackupTask) {
-	w.t.Helper()
-	leader := func() string {
-		addr, _ := w.leaderOf(&cluster.Partition{Group: wal.MetaGroup})
-		brokers := w.c.brokers()
-		// Any broker passes the request on to a dedicated controller.
-		at := slices.IndexFunc(brokers, func(n *Node) bool { return KafkaAddr(n.ID) == addr })
-		return KafkaAddr(brokers[max(at, 0)].ID)
-	}
-	for ; !task.Finished; r = (message.BackupRequest{Op: message.BackupStatus, Task: task.ID}) {
-		body, _ := json.Marshal(r)
-		req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-		req.UnknownTags.Set(extension.BackupAlter.Tag, body)
-		w.ask(leader, req, func(resp kmsg.Response) bool {
-			answer, _ := protocol.Tag(&resp.(*kmsg.AlterPartitionAssignmentsResponse).UnknownTags, extension.BackupAlter.Tag)
-			return json.Unmarshal(answer, &task) == nil
-		})
-	}
-	return task
-}
-
-func (w *lossClients) takePoint() *restorepoint.Manifest {
-	w.t.Helper()
-	task := w.runBackupTask(message.BackupRequest{Op: message.BackupCreate})
-	if task.Error != "" {
-		w.t.Fatal(task.Error)
-	}
-	m, err := restorepoint.Load(context.Background(),
-		w.c.Objects.At(w.c.Nodes[0].Settings.ObjectStore), task.Points[0].ID)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	return m
-}
-
-func (w *lossClients) restoreTopic(name, as string, at time.Time) {
-	w.t.Helper()
-	request := message.BackupRequest{Op: message.BackupRestoreTopic, Topic: name, As: as, At: at}
-	task := w.runBackupTask(request)
-	for try := 0; try < 10 && strings.Contains(task.Error, objectstore.ErrUnavailable.Error()); try++ {
-		task = w.runBackupTask(request)
-	}
-	if task.Error != "" {
-		w.t.Fatal(task.Error)
-	}
-}
-
-// send produces a record to partition 0.
-func (w *lossClients) send(topic string, at time.Time) {
-	w.t.Helper()
-	record := batch.Record{Timestamp: kafka.Timestamp(at.UnixMilli()), Key: []byte("k"), Value: []byte(at.String())}
-	req := kmsg.NewPtrProduceRequest()
-	req.Version = 8
-	req.Acks = -1
-	req.TimeoutMillis = 3000
-	req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{
-		{Records: batch.Build(batch.Params{}, []batch.Record{record})}}}}
-	leader := func() string { addr, _ := w.leaderOf(w.newest().Topics[topic].Partitions[0]); return addr }
-	w.ask(leader, req, func(r kmsg.Response) bool {
-		return r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0
-	})
 }
 
 func (w *lossClients) keys(url string) (keys []string) {
@@ -245,8 +146,8 @@ func (l *lostCluster) compare(topic string, id kafka.TopicID, restored []*served
 // readEnded reads a topic once none of its transactions is open.
 func (w *lossClients) readEnded(topic string) (logs []*servedLog) {
 	w.t.Helper()
-	w.await("topic "+topic, func() bool { return w.newest() != nil && w.newest().Topics[topic] != nil })
-	for _, p := range w.newest().Topics[topic].Partitions {
+	w.Await("topic "+topic, func() bool { return w.Newest() != nil && w.Newest().Topics[topic] != nil })
+	for _, p := range w.Newest().Topics[topic].Partitions {
 		log := w.readCommitted(topic, p)
 		for end := w.c.Now + time.Minute; log.stable < log.end; log = w.readCommitted(topic, p) {
 			if w.c.Now > end {
@@ -263,27 +164,15 @@ func (l *lostCluster) verify(w *lossClients, m *restorepoint.Manifest,
 	rows map[restorepoint.PartitionID]*restorepoint.Partition) {
 	l.t.Helper()
 	for _, topic := range []string{historyTopic, ledgerTopic, "t", tableTopic} {
-		logs, id := w.readEnded(topic), l.newest().Topics[topic].ID
-		if got := w.newest().Topics[topic].ID; got != id {
+		logs, id := w.readEnded(topic), l.Newest().Topics[topic].ID
+		if got := w.Newest().Topics[topic].ID; got != id {
 			l.t.Fatalf("%s has id %v, expected %v", topic, got, id)
 		}
 		l.compare(topic, id, logs, rows, m == l.idle)
 	}
 }
 
-// awaitIndependence waits until no partition needs its restore point.
-func (w *lossClients) awaitIndependence() {
-	w.t.Helper()
-	w.await("the removal of all seeds", func() bool {
-		im := w.newest()
-		if im == nil || len(im.Topics) == 0 {
-			return false
-		}
-		for _, ref := range im.ByGroup {
-			if ref.Partition.Seed != nil {
-				return false
-			}
-		}
-		return !slices.ContainsFunc(im.SortedTables(), func(t *cluster.Table) bool { return t.Seed != nil })
-	})
+// newRestoreCluster prepares a cluster with an object store.
+func newRestoreCluster(t *testing.T, seed uint64, nodes int, stores *ObjectStores, url string) *lossClients {
+	return &lossClients{Scene: NewScene(t, seed, nodes, stores, url)}
 }

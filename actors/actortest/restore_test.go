@@ -51,18 +51,18 @@ func TestRestore(t *testing.T) {
 // restoreTopics brings back a topic with open transactions, and a tiered one, while the store fails and a
 // node crashes.
 func restoreTopics(l *lostCluster) {
-	rows, im := l.rows(l.busy), l.newest()
+	rows, im := l.rows(l.busy), l.Newest()
 	l.c.Objects.FaultRate = 0.05
-	l.restoreTopic(ledgerTopic, "ledger-2", l.busy.Time)
+	l.RestoreTopic(ledgerTopic, "ledger-2", l.busy.Time)
 	l.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, _ string) error {
 		if op == objectstore.OpPut {
 			return objectstore.ErrUnavailable
 		}
 		return nil
 	}
-	l.restoreTopic(historyTopic, "history-2", time.Time{})
+	l.RestoreTopic(historyTopic, "history-2", time.Time{})
 	l.c.RunFor(3 * time.Second)
-	if task := l.runBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: l.idle.ID}); task.Error == "" {
+	if task := l.RunBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: l.idle.ID}); task.Error == "" {
 		l.t.Fatal("a restore point was deleted while a topic needed its tiered objects")
 	}
 	l.c.Objects.Before = nil
@@ -70,9 +70,9 @@ func restoreTopics(l *lostCluster) {
 	n.Crash()
 	l.c.After(time.Second, n.Start)
 	l.compare(ledgerTopic, im.Topics[ledgerTopic].ID, l.readEnded("ledger-2"), rows, false)
-	l.awaitIndependence()
+	l.AwaitIndependence()
 	l.c.Objects.FaultRate = 0
-	copied := l.newest().Topics["history-2"].ID
+	copied := l.Newest().Topics["history-2"].ID
 	if copied == im.Topics[historyTopic].ID {
 		l.t.Fatal("the copy has the id of the original")
 	}
@@ -82,17 +82,9 @@ func restoreTopics(l *lostCluster) {
 		}
 		return nil
 	}
-	l.restartAll()
+	l.RestartAll()
 	l.compare(historyTopic, im.Topics[historyTopic].ID, l.readEnded("history-2"), l.rows(l.idle), true)
 	l.c.Objects.Before = nil
-}
-
-// restartAll empties the nodes' caches.
-func (w *lossClients) restartAll() {
-	for _, n := range w.c.Nodes {
-		n.Crash()
-		n.Start()
-	}
 }
 
 // withoutSource makes the source look deleted.
@@ -123,21 +115,21 @@ func restoreUnderFaults(l *lostCluster) {
 			n.Start()
 		}
 		l.verify(w, m, rows)
-		w.awaitIndependence()
+		w.AwaitIndependence()
 		c.Objects.FaultRate, c.Objects.Before = 0, withoutSource
 		redundant := func() bool { return (&Wiper{w: &Workload{c: c}}).Redundant() == "" }
-		w.await("full redundancy", redundant)
+		w.Await("full redundancy", redundant)
 		if nodes > 2 && !w.hasSingleReplicas() {
 			n := c.Nodes[c.Rand.IntN(nodes)]
 			n.Crash()
 			n.Disk, n.Settings.RestoreFrom = memfs.NewMem(), ""
 			n.Start()
 			c.RunFor(5 * time.Second)
-			w.await("full redundancy", redundant)
+			w.Await("full redundancy", redundant)
 		}
-		w.restartAll()
+		w.RestartAll()
 		l.verify(w, m, rows)
-		w.send(historyTopic, Epoch.Add(l.c.Now))
+		w.Send(historyTopic, Epoch.Add(l.c.Now))
 		if id := w.producerID(); id < 1e12 {
 			l.t.Errorf("the restored cluster gives out producer id %d", id)
 		}
@@ -146,7 +138,7 @@ func restoreUnderFaults(l *lostCluster) {
 
 // hasSingleReplicas reports whether a partition would not survive the loss of a disk.
 func (w *lossClients) hasSingleReplicas() bool {
-	for _, ref := range w.newest().ByGroup {
+	for _, ref := range w.Newest().ByGroup {
 		if len(ref.Partition.Replicas) < 3 {
 			return true
 		}
@@ -163,7 +155,7 @@ func restoreWithCrashes(l *lostCluster) {
 		n := w.c.Nodes[0]
 		n.CrashAtDisk(k)
 		n.Start()
-		w.await("a crash or the end of the restore", func() bool { return !n.Alive() || w.ready(n) == "" })
+		w.Await("a crash or the end of the restore", func() bool { return !n.Alive() || w.ready(n) == "" })
 		if n.Alive() {
 			break
 		}
@@ -202,7 +194,7 @@ func (w *lossClients) ready(n *Node) string {
 // restoreMissingObject: the partition stays offline and the node names the object, until it is back.
 func restoreMissingObject(l *lostCluster) {
 	rows := l.rows(l.idle)
-	pieces := rows[restorepoint.PartitionID{Topic: l.newest().Topics["t"].ID}].Pieces
+	pieces := rows[restorepoint.PartitionID{Topic: l.Newest().Topics["t"].ID}].Pieces
 	key, w := pieces[len(pieces)-1].Key, l.successor(3, l.idle)
 	source, ctx := w.c.Objects.At(ObjectStoreURL), context.Background()
 	content, err := source.Get(ctx, key, 1<<30)
@@ -212,10 +204,10 @@ func restoreMissingObject(l *lostCluster) {
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	w.restartAll()
+	w.RestartAll()
 	w.c.RunFor(10 * time.Second)
-	p := w.newest().Topics["t"].Partitions[0]
-	if _, epoch := w.leaderOf(p); epoch > 0 || p.Seed == nil {
+	p := w.Newest().Topics["t"].Partitions[0]
+	if _, epoch := w.LeaderOf(p); epoch > 0 || p.Seed == nil {
 		l.t.Errorf("the partition has a leader in epoch %d, and seed %v", epoch, p.Seed)
 	}
 	if why := w.ready(w.c.Nodes[p.Replicas[0]-1]); !strings.Contains(why, ObjectStoreURL+"/backups/") ||
@@ -243,16 +235,16 @@ func restoreDeletedTopics(l *lostCluster) {
 		}
 		return nil
 	}
-	w.restartAll()
-	w.await("downloads", func() bool { return requests > 20 })
-	n, im := w.c.Nodes[0], w.newest()
+	w.RestartAll()
+	w.Await("downloads", func() bool { return requests > 20 })
+	n, im := w.c.Nodes[0], w.Newest()
 	req := kmsg.NewPtrDeleteTopicsRequest()
 	req.Version = 5
 	req.TimeoutMillis = 3000
 	req.TopicNames = []string{"t", ledgerTopic}
-	w.ask(w.client.anyBroker, req, func(kmsg.Response) bool { return w.newest().Topics["t"] == nil })
+	w.Ask(w.client.AnyBroker, req, func(kmsg.Response) bool { return w.Newest().Topics["t"] == nil })
 	w.c.Objects.Before = nil
-	w.await("readiness", func() bool { return w.ready(n) == "" })
+	w.Await("readiness", func() bool { return w.ready(n) == "" })
 	w.c.RunFor(time.Second)
 	for _, p := range slices.Concat(im.Topics["t"].Partitions, im.Topics[ledgerTopic].Partitions) {
 		if _, err := n.Disk.Stat(fmt.Sprint("data/segments/", p.Group)); err == nil {
@@ -264,7 +256,7 @@ func restoreDeletedTopics(l *lostCluster) {
 // restoreCorruptHistory: a corrupt tiered object is not inherited, so the restore is complete only once it is repaired.
 func restoreCorruptHistory(l *lostCluster) {
 	rows := l.rows(l.idle)
-	key := rows[restorepoint.PartitionID{Topic: l.newest().Topics[historyTopic].ID}].Tiered[0].Key
+	key := rows[restorepoint.PartitionID{Topic: l.Newest().Topics[historyTopic].ID}].Tiered[0].Key
 	w, ctx := l.successor(1, l.idle), context.Background()
 	source := w.c.Objects.At(ObjectStoreURL)
 	flip := func() {
@@ -282,11 +274,11 @@ func restoreCorruptHistory(l *lostCluster) {
 	flip()
 	named := false
 	w.c.Tell(func(line string) { named = named || strings.Contains(line, key+" is corrupt") })
-	w.restartAll()
-	w.await("the object's name in the log", func() bool { return named })
+	w.RestartAll()
+	w.Await("the object's name in the log", func() bool { return named })
 	w.c.Tell(nil)
 	w.c.RunFor(3 * time.Second)
-	if w.newest().Topics[historyTopic].Partitions[0].Seed == nil {
+	if w.Newest().Topics[historyTopic].Partitions[0].Seed == nil {
 		l.t.Error("the source is no longer needed")
 	}
 	failure := &w.c.Nodes[0].Handle.Node.Health.Inherit
@@ -294,7 +286,7 @@ func restoreCorruptHistory(l *lostCluster) {
 		l.t.Errorf("the node's health has %+v", f)
 	}
 	flip()
-	w.awaitIndependence()
+	w.AwaitIndependence()
 	if failure.Load() != nil {
 		l.t.Errorf("the node's health still has %+v", failure.Load())
 	}
@@ -311,15 +303,15 @@ func restoreTwice(l *lostCluster) {
 		}
 		return nil
 	}
-	w.restartAll()
+	w.RestartAll()
 	l.verify(w, l.idle, rows)
-	w.takePoint()
+	w.TakePoint()
 	third := l.successor(3, l.idle)
 	for _, n := range third.c.Nodes {
 		n.Settings.RestoreFrom = w.c.Nodes[0].Settings.ObjectStore
 	}
-	third.restartAll()
-	third.awaitIndependence()
+	third.RestartAll()
+	third.AwaitIndependence()
 	third.c.Objects.Before = withoutSource
 	l.verify(third, l.idle, rows)
 }
@@ -335,31 +327,31 @@ func restoreWithLateNode(l *lostCluster) {
 		}
 		return withoutSource(n, url, op, key)
 	}
-	w.restartAll()
-	w.await("the topics", func() bool { return w.newest() != nil && w.newest().Topics[historyTopic] != nil })
+	w.RestartAll()
+	w.Await("the topics", func() bool { return w.Newest() != nil && w.Newest().Topics[historyTopic] != nil })
 	w.awaitLeaderOn(historyTopic, 1, 2)
-	p := w.newest().Topics[historyTopic].Partitions[0]
-	w.await("the removal of the seed", func() bool { return w.newest().ByGroup[p.Group].Partition.Seed == nil })
+	p := w.Newest().Topics[historyTopic].Partitions[0]
+	w.Await("the removal of the seed", func() bool { return w.Newest().ByGroup[p.Group].Partition.Seed == nil })
 	w.awaitLeaderOn(historyTopic, 3)
-	id := l.newest().Topics[historyTopic].ID
+	id := l.Newest().Topics[historyTopic].ID
 	l.compare(historyTopic, id, w.readEnded(historyTopic), rows, true)
 }
 
 // awaitLeaderOn moves the leadership of partition 0 until one of some nodes has it.
 func (w *lossClients) awaitLeaderOn(topic string, nodes ...kafka.NodeID) {
 	w.t.Helper()
-	p := w.newest().Topics[topic].Partitions[0]
+	p := w.Newest().Topics[topic].Partitions[0]
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	req.TimeoutMillis = 3000
 	if len(nodes) == 1 {
 		req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic,
 			Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{int32(nodes[0])}}}}}
-		w.ask(w.client.anyBroker, req, func(r kmsg.Response) bool {
+		w.Ask(w.client.AnyBroker, req, func(r kmsg.Response) bool {
 			return r.(*kmsg.AlterPartitionAssignmentsResponse).ErrorCode == 0
 		})
 	}
-	w.await("a leader", func() bool {
-		addr, epoch := w.leaderOf(p)
+	w.Await("a leader", func() bool {
+		addr, epoch := w.LeaderOf(p)
 		return epoch > 0 && slices.ContainsFunc(nodes, func(id kafka.NodeID) bool { return addr == KafkaAddr(int(id)) })
 	})
 }

@@ -17,13 +17,13 @@ import (
 func TestSecondCopyOfADataDirectory(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		w, _ := withHistory(t, nodes, 10)
-		w.create("deleted", nodes)
-		w.fill("deleted", 5)
+		w.CreateTiered("deleted", nodes)
+		w.Fill("deleted", 5)
 		n := w.c.Nodes[0]
 		target := n.Disk.Kill()
 		req := &kmsg.DeleteTopicsRequest{Version: 3, TopicNames: []string{"deleted"}, TimeoutMillis: 3000}
-		w.ask(func() string { return KafkaAddr(1) }, req, func(kmsg.Response) bool { return w.newest().Topics["deleted"] == nil })
-		w.fill("a", 30)
+		w.Ask(func() string { return KafkaAddr(1) }, req, func(kmsg.Response) bool { return w.Newest().Topics["deleted"] == nil })
+		w.Fill("a", 30)
 		w.c.RunFor(70 * time.Second) // a purge replaces the files of the log
 		want := w.records("a")
 		n.CrashKeeping(1)
@@ -42,10 +42,10 @@ func TestSecondCopyOfADataDirectory(t *testing.T) {
 		if !outdated {
 			t.Fatalf("the start has found no outdated file: %v", w.c.Violation)
 		}
-		runTogether(w)
+		RunTogether(w)
 		w.awaitLeaderOn("a", 1)
 		w.expectRecords("a", want)
-		w.expectCondition(health.DataCorrupt, false)
-		w.expectCondition(health.DataSetAside, true)
+		w.ExpectCondition(health.DataCorrupt, false)
+		w.ExpectCondition(health.DataSetAside, true)
 	}
 }

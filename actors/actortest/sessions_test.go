@@ -15,7 +15,7 @@ func TestConsoleSessions(t *testing.T) {
 	w := startRegistry(t, 3)
 	expect := func(ids ...string) {
 		t.Helper()
-		w.await("the sessions on every node", func() bool {
+		w.Await("the sessions on every node", func() bool {
 			return !slices.ContainsFunc(w.c.Nodes, func(n *Node) bool {
 				return n.Alive() && !slices.Equal(slices.Sorted(maps.Keys(n.View().Image().Sessions)), ids)
 			})
@@ -41,7 +41,7 @@ func TestConsoleSessions(t *testing.T) {
 	}
 	logIn(w.c.Nodes[1], "cat", 24*time.Hour)
 	expect("ann", "cat")
-	w.restartAll()
+	w.RestartAll()
 	w.c.RunFor(3 * time.Second)
 	expect("ann", "cat")
 	logIn(w.c.Nodes[0], "dan", 2*time.Hour)

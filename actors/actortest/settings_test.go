@@ -40,25 +40,19 @@ func newUnequal(t *testing.T, nodes int) unequal {
 			n.Settings.Peers, n.Settings.Join = nil, u.c.Nodes[0].Settings.RaftAddr
 		}
 	}
-	setOn(u.c.Nodes, "log.retention.check.interval.ms", "200")
+	SetOn(u.c.Nodes, "log.retention.check.interval.ms", "200")
 	return u
-}
-
-func setOn(nodes []*Node, name, value string) {
-	for _, n := range nodes {
-		n.Settings.Kafka[name] = value
-	}
 }
 
 // begin starts the nodes, and creates the topic with a replica on each broker.
 func (u unequal) begin(configs map[string]string) {
 	u.t.Helper()
 	u.restart(u.c.Nodes...)
-	u.await("all nodes", func() bool { return len(u.newest().Nodes) == len(u.c.Nodes) })
+	u.Await("all nodes", func() bool { return len(u.Newest().Nodes) == len(u.c.Nodes) })
 	u.c.RunFor(2 * time.Second)
 	u.c.Nodes[0].ask(u.t, message.CmdCreateTopics, message.CreateTopics{Topics: []message.CreateTopic{
-		{Name: "t", Partitions: -1, ReplicationFactor: int16(u.newest().Brokers()), Configs: configs}}})
-	u.await("the topic", func() bool { return u.newest().Topics["t"] != nil })
+		{Name: "t", Partitions: -1, ReplicationFactor: int16(u.Newest().Brokers()), Configs: configs}}})
+	u.Await("the topic", func() bool { return u.Newest().Topics["t"] != nil })
 }
 
 func (u unequal) restart(nodes ...*Node) {
@@ -69,27 +63,12 @@ func (u unequal) restart(nodes ...*Node) {
 	u.c.RunFor(3 * time.Second)
 }
 
-// transferTo asks a partition's leader to hand over to a node, and reports whether that leads.
-func (c *Cluster) transferTo(to *Node, g wal.GroupID) bool {
-	im, id := to.View().Image(), kafka.NodeID(to.ID)
-	ref, known := im.ByGroup[g]
-	for _, from := range c.Nodes {
-		if !known || from == to || !from.Alive() {
-			continue
-		}
-		if pid := from.View().Replica(g); pid != nil {
-			from.Handle.Node.Runtime.System.Root.Send(pid, &message.TransferLeadership{To: im.ReplicaOn(ref.Partition, id)})
-		}
-	}
-	return to.View().Leader(g).Leader == id
-}
-
 // lead has a node lead all partitions of some topics for several sweeps.
 func (u unequal) lead(to *Node, topics ...string) {
 	u.t.Helper()
 	for _, topic := range topics {
-		for _, p := range u.newest().Topics[topic].Partitions {
-			u.await("the transfer", func() bool { return u.c.transferTo(to, p.Group) })
+		for _, p := range u.Newest().Topics[topic].Partitions {
+			u.Await("the transfer", func() bool { return u.c.TransferTo(to, p.Group) })
 		}
 	}
 	u.c.RunFor(5 * time.Second)
@@ -105,7 +84,7 @@ func (u unequal) keptUnder(leader *Node) {
 
 func (u unequal) awaitExpiry() {
 	u.t.Helper()
-	u.await("expiry", func() bool { return u.client.ReadLog("t", 0).Start > 0 })
+	u.Await("expiry", func() bool { return u.client.ReadLog("t", 0).Start > 0 })
 }
 
 func (u unequal) findings(kind health.Kind) (all []health.Condition) {
@@ -120,7 +99,7 @@ func (u unequal) findings(kind health.Kind) (all []health.Condition) {
 // advised waits for the only condition of a kind, and returns the arguments of its remedy.
 func (u unequal) advised(kind health.Kind, problem string, step remedy.Entry) []string {
 	u.t.Helper()
-	u.await("one condition", func() bool { return len(u.findings(kind)) == 1 })
+	u.Await("one condition", func() bool { return len(u.findings(kind)) == 1 })
 	c := u.findings(kind)[0]
 	r, ok := remedy.Find(c.Remedies, step)
 	if !ok || !strings.Contains(c.Problem, problem) {
@@ -131,7 +110,7 @@ func (u unequal) advised(kind health.Kind, problem string, step remedy.Entry) []
 
 func (u unequal) awaitNo(kind health.Kind) {
 	u.t.Helper()
-	u.await("the end of the condition", func() bool { return len(u.findings(kind)) == 0 })
+	u.Await("the end of the condition", func() bool { return len(u.findings(kind)) == 0 })
 }
 
 func (u unequal) node(id string) *Node {
@@ -141,9 +120,9 @@ func (u unequal) node(id string) *Node {
 func TestSettingsChangeWithTheLastNode(t *testing.T) {
 	u := newUnequal(t, 4)
 	nodes := u.c.Nodes
-	setOn(nodes, retentionHours, "-1")
+	SetOn(nodes, retentionHours, "-1")
 	u.begin(nil)
-	u.send("t", Epoch.Add(-aMonth))
+	u.Send("t", Epoch.Add(-aMonth))
 	delete(nodes[3].Settings.Kafka, retentionHours)
 	u.restart(nodes[3])
 	u.keptUnder(nodes[3])
@@ -165,7 +144,7 @@ func TestSettingsChangeWithTheLastNode(t *testing.T) {
 func TestSettingsOfOneNodeSetDynamically(t *testing.T) {
 	u := newUnequal(t, 3)
 	u.begin(nil)
-	u.send("t", Epoch)
+	u.Send("t", Epoch)
 	alter := func(node string, op message.AlterConfig) {
 		u.c.Nodes[0].ask(t, message.CmdAlterConfigs, message.AlterConfigs{Resources: []message.AlterResource{
 			{Type: 4, Name: node, Ops: []message.AlterConfig{op}}}})
@@ -186,7 +165,7 @@ func (u unequal) recoverOn(survivor *Node) {
 	for _, n := range u.c.Nodes {
 		n.Crash()
 	}
-	recoverWithPowerCuts(u.t, survivor)
+	RecoverWithPowerCuts(u.t, survivor)
 	u.restart(survivor)
 	u.keptUnder(survivor)
 }
@@ -212,7 +191,7 @@ func TestSettingsOutlastTheirNodes(t *testing.T) {
 			survivor := u.node("3")
 			survivor.Settings.Kafka[retentionHours] = "1"
 			u.begin(nil)
-			u.send("t", Epoch.Add(-2*time.Hour))
+			u.Send("t", Epoch.Add(-2*time.Hour))
 			u.recoverOn(survivor)
 			survivor.Settings.Kafka["num.partitions"] = "2"
 			u.restart(survivor)
@@ -238,7 +217,7 @@ func TestSettingsOutlastRemovalAndDiskLoss(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			u := newUnequal(t, 4)
-			setOn(u.c.Nodes[3:], retentionHours, "-1")
+			SetOn(u.c.Nodes[3:], retentionHours, "-1")
 			u.restart(u.c.Nodes...)
 			u.advised(health.SettingsDiffer, "-1 on node 4", remedy.AlignSetting)
 			lose(u, u.node("4"))
@@ -252,7 +231,7 @@ func TestSettingsOutlastRemovalAndDiskLoss(t *testing.T) {
 				}
 			}
 			u.awaitNo(health.SettingsDiffer)
-			if got := u.newest().Agreement().Value(keep[0]); got != "-1" {
+			if got := u.Newest().Agreement().Value(keep[0]); got != "-1" {
 				t.Errorf("the value in force is %s", got)
 			}
 		})
@@ -261,18 +240,18 @@ func TestSettingsOutlastRemovalAndDiskLoss(t *testing.T) {
 
 func TestSettingsAcrossTheRaise(t *testing.T) {
 	u := newUnequal(t, 3)
-	setOn(u.c.Nodes[:1], retentionHours, "-1")
+	SetOn(u.c.Nodes[:1], retentionHours, "-1")
 	atLevel4(func() { u.begin(nil) })
 	u.restart(u.c.Nodes...)
-	u.send("t", Epoch.Add(-aMonth))
+	u.Send("t", Epoch.Add(-aMonth))
 	u.keptUnder(u.node("2"))
-	if im := u.newest(); im.AtLeast(cluster.Level5) || im.Nodes[1].Settings != "" {
+	if im := u.Newest(); im.AtLeast(cluster.Level5) || im.Nodes[1].Settings != "" {
 		t.Fatalf("level %d has stored %q", im.FeatureLevel(), im.Nodes[1].Settings)
 	}
 	u.node("1").Crash()
 	u.node("2").ask(t, message.CmdUpdateFeatures, message.UpdateFeatures{Features: []message.UpdateFeature{
 		{Name: cluster.ChronikVersion, Level: int16(cluster.Level5), Type: 1}}})
-	u.await("the raise", func() bool { return u.newest().AtLeast(cluster.Level5) })
+	u.Await("the raise", func() bool { return u.Newest().AtLeast(cluster.Level5) })
 	u.restart(u.node("2"))
 	u.keptUnder(u.node("2"))
 	absent := u.node(u.advised(health.RetentionPaused, "settings of node 1 are unknown", remedy.StartNode)[0])
@@ -285,17 +264,17 @@ func TestSettingsAcrossTheRaise(t *testing.T) {
 func TestSettingsWithDedicatedController(t *testing.T) {
 	u := unequal{newRestoreCluster(t, 1, 4, nil, ObjectStoreURL)}
 	controllers, brokers := u.c.Dedicate(1)
-	setOn(brokers, "log.retention.check.interval.ms", "200")
-	setOn(brokers, retentionHours, "1")
-	setOn(brokers, "num.partitions", "2")
+	SetOn(brokers, "log.retention.check.interval.ms", "200")
+	SetOn(brokers, retentionHours, "1")
+	SetOn(brokers, "num.partitions", "2")
 	u.begin(nil)
-	if n, found := len(u.newest().Topics["t"].Partitions), u.findings(health.SettingsDiffer); n != 2 || len(found) > 0 {
+	if n, found := len(u.Newest().Topics["t"].Partitions), u.findings(health.SettingsDiffer); n != 2 || len(found) > 0 {
 		t.Errorf("%d partitions; %v", n, found)
 	}
 	// The brokers cannot tell whether the configs change behind their backs.
 	controllers[0].Crash()
-	u.await("the pause", func() bool { return len(u.findings(health.RetentionPaused)) == len(brokers) })
-	u.send("t", Epoch.Add(-2*time.Hour))
+	u.Await("the pause", func() bool { return len(u.findings(health.RetentionPaused)) == len(brokers) })
+	u.Send("t", Epoch.Add(-2*time.Hour))
 	u.keptUnder(brokers[0])
 	controllers[0].Start()
 	u.awaitExpiry()
@@ -320,7 +299,7 @@ func TestOnlyALossyStepEndsThePauseAfterARepair(t *testing.T) {
 	u.begin(nil)
 	n := u.node("1")
 	u.markRepaired(n)
-	u.send("t", Epoch.Add(-aMonth))
+	u.Send("t", Epoch.Add(-aMonth))
 	for _, c := range append(u.findings(health.DataSetAside), u.findings(health.DataLost)...) {
 		for _, step := range c.Remedies {
 			if step.Action != "" && step.Loss == "" {
@@ -342,13 +321,13 @@ func TestSettingsInDoubtAfterRepair(t *testing.T) {
 	u := newUnequal(t, 3)
 	for name, value := range map[string]string{"offsets.retention.minutes": "1", "transactional.id.expiration.ms": "5000",
 		"offsets.retention.check.interval.ms": "1000", "backup.interval.ms": "20000", "backup.retention.ms": "1"} {
-		setOn(u.c.Nodes, name, value)
+		SetOn(u.c.Nodes, name, value)
 	}
 	u.begin(nil)
 	u.createInternalTopics()
 	repaired := u.node("1")
 	u.markRepaired(repaired)
-	u.send("t", Epoch.Add(-aMonth))
+	u.Send("t", Epoch.Add(-aMonth))
 	repaired.Crash()
 	u.keptUnder(u.node("2"))
 	n := u.node(u.advised(health.RetentionPaused, "repair of node 1", remedy.ResumeRetention)[0])
@@ -373,12 +352,12 @@ func TestSettingsInDoubtAfterRepair(t *testing.T) {
 		t.Fatal(err)
 	}
 	u.awaitExpiry()
-	u.await("the offset and the point to expire", func() bool { return u.fetchOffset(other) < 0 && oldestPoint() != point })
+	u.Await("the offset and the point to expire", func() bool { return u.fetchOffset(other) < 0 && oldestPoint() != point })
 }
 
 func TestSettingsThatDeferCompactionRequireKeys(t *testing.T) {
 	u := newUnequal(t, 3)
-	setOn(u.c.Nodes[:2], "log.cleanup.policy", "compact")
+	SetOn(u.c.Nodes[:2], "log.cleanup.policy", "compact")
 	u.begin(nil)
 	leader := u.node("3")
 	sendKeyless := func(want kerror.Code) {
@@ -412,7 +391,7 @@ func TestSettingsOfAnOutdatedLeaderExpireNothing(t *testing.T) {
 		o.brokers[1].Crash()
 		o.brokers[2].Crash()
 		if acls {
-			setOn(o.Nodes, "authorizer.class.name", config.StandardAuthorizer)
+			SetOn(o.Nodes, "authorizer.class.name", config.StandardAuthorizer)
 		}
 		o.swapDisks(o.copies)
 		behind.Start()
@@ -443,6 +422,6 @@ func TestSettingsAreTrustedAgainAfterABarrier(t *testing.T) {
 		n.View().LeaderOutdated.Store(true)
 	}
 	u.c.RunFor(time.Second)
-	u.send("t", Epoch.Add(-aMonth))
+	u.Send("t", Epoch.Add(-aMonth))
 	u.awaitExpiry()
 }

@@ -67,12 +67,12 @@ func run(t *testing.T, c *Cluster) Figures {
 	var w *Workload
 	var d *Damager
 	var backups *Backups
-	var lake *Lake
+	var tables *TableChecker
 	var delayed *Delayed
 	rots := c.Rots()
 	c.NewClient("admin").CreateTopic("t", partitions, int16(min(3, len(c.Nodes))), func() {
 		w = NewWorkload(c, "t", partitions, 2)
-		backups, lake = WatchBackups(w), WatchLake(w)
+		backups, tables = WatchBackups(w), WatchTables(w)
 		delayed = WatchDelay(w)
 		if rots {
 			d = NewDamager(w)
@@ -114,7 +114,7 @@ func run(t *testing.T, c *Cluster) Figures {
 	if d != nil && c.Violation == nil {
 		d.Verify()
 	}
-	rows, waited := lake.Verify(f.Full > 0), delayed.Verify()
+	rows, waited := tables.Verify(f.Full > 0), delayed.Verify()
 	if w != nil && c.Violation == nil {
 		w.PowerCut()
 	}

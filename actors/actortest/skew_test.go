@@ -18,7 +18,7 @@ func TestSkewedClockExpiresNothing(t *testing.T) {
 	for text, skew := range map[string]time.Duration{"720h0m0s ahead of": aMonth, "720h0m0s behind": -aMonth} {
 		t.Run(text, func(t *testing.T) {
 			u := newUnequal(t, 3)
-			setOn(u.c.Nodes, "offsets.retention.check.interval.ms", "200")
+			SetOn(u.c.Nodes, "offsets.retention.check.interval.ms", "200")
 			u.begin(map[string]string{"message.timestamp.type": "LogAppendTime"})
 			u.createInternalTopics()
 			odd := u.node("3")
@@ -30,7 +30,7 @@ func TestSkewedClockExpiresNothing(t *testing.T) {
 			}
 			topics := []string{"t", "__consumer_offsets", transaction.TopicName}
 			u.lead(earlier, topics...)
-			u.send("t", Epoch)
+			u.Send("t", Epoch)
 			u.commitOffset(earlier)
 			producer := u.initProducer(earlier)
 			u.lead(later, topics...)
@@ -63,7 +63,7 @@ func TestSkewedClockCompactsNothing(t *testing.T) {
 	odd.Skew = aMonth
 	u.begin(map[string]string{"cleanup.policy": "compact", "min.compaction.lag.ms": "3600000", "segment.ms": "1"})
 	for i := range time.Duration(4) {
-		u.send("t", Epoch.Add(i*time.Second))
+		u.Send("t", Epoch.Add(i*time.Second))
 	}
 	first := func() kafka.Offset {
 		for _, b := range u.client.ReadLog("t", 0).Batches {
@@ -79,7 +79,7 @@ func TestSkewedClockCompactsNothing(t *testing.T) {
 	}
 	u.node("1").Skew = aMonth
 	u.restart(u.node("1"))
-	u.await("compaction", func() bool { return first() > 0 })
+	u.Await("compaction", func() bool { return first() > 0 })
 }
 
 func TestSkewedClockOfTheOnlySurvivor(t *testing.T) {
@@ -87,7 +87,7 @@ func TestSkewedClockOfTheOnlySurvivor(t *testing.T) {
 	odd := u.node("3")
 	odd.Skew = aMonth
 	u.begin(nil)
-	u.send("t", Epoch)
+	u.Send("t", Epoch)
 	u.recoverOn(odd)
 	u.confirm(odd, u.advised(health.RetentionPaused, "clock was ahead", remedy.ConfirmExpiry)[0])
 	u.awaitExpiry()
@@ -95,14 +95,14 @@ func TestSkewedClockOfTheOnlySurvivor(t *testing.T) {
 
 func (u unequal) createInternalTopics() {
 	for kind := range int8(2) {
-		u.ask(u.client.anyBroker, &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "x", CoordinatorType: kind},
+		u.Ask(u.client.AnyBroker, &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "x", CoordinatorType: kind},
 			func(r kmsg.Response) bool { return r.(*kmsg.FindCoordinatorResponse).ErrorCode == 0 })
 	}
 }
 
 func (u unequal) askNode(n *Node, req kmsg.Request, accept func(kmsg.Response) bool) {
 	u.t.Helper()
-	u.ask(func() string { return KafkaAddr(n.ID) }, req, accept)
+	u.Ask(func() string { return KafkaAddr(n.ID) }, req, accept)
 }
 
 func (u unequal) commitOffset(n *Node) {

@@ -108,7 +108,7 @@ func TestAllBrokersKnowTheLeadersOfStrays(t *testing.T) {
 		t.Run(fmt.Sprintf("%+v", x), func(t *testing.T) {
 			o := &outdating{}
 			o.piloted, o.controllers, o.brokers = newDedicated(t, 1, 1, 4)
-			o.clients = &lossClients{t: t, c: o.Cluster, client: o.NewClient("admin")}
+			o.clients = &lossClients{Scene: newScene(t, o.Cluster, "admin")}
 			o.deleteTopic()
 			o.write()
 			ps := o.leader().View().Image().Topics["t"].Partitions

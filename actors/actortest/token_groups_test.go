@@ -13,13 +13,13 @@ import (
 func TestLostGroupsClaimIsReported(t *testing.T) {
 	u := newUnequal(t, 3)
 	nodes := u.c.Nodes
-	setOn(nodes, config.KeyGroupsClaim, "groups")
+	SetOn(nodes, config.KeyGroupsClaim, "groups")
 	u.begin(nil)
 	deny := message.AlterACLs{Create: []acl.ACL{{Resource: acl.Topic, Pattern: acl.Literal, Name: "t", Principal: "Group:guests",
 		Host: acl.Wildcard, Operation: acl.Read, Permission: acl.Deny}}}
 	alter := func(c message.AlterACLs) {
 		nodes[0].ask(t, message.CmdAlterACLs, c)
-		u.await("the ACLs", func() bool { return len(u.newest().Rules().ACLs.All()) == len(c.Create) })
+		u.Await("the ACLs", func() bool { return len(u.Newest().Rules().ACLs.All()) == len(c.Create) })
 	}
 	alter(deny)
 	loseClaim := func() (setting string) {
@@ -29,7 +29,7 @@ func TestLostGroupsClaimIsReported(t *testing.T) {
 		u.restart(nodes...)
 		return u.advised(health.GroupsClaimMissing, "applies to all OAuth logins", remedy.AlignSetting)[0]
 	}
-	setOn(nodes, loseClaim(), "groups")
+	SetOn(nodes, loseClaim(), "groups")
 	u.restart(nodes...)
 	u.awaitNo(health.GroupsClaimMissing)
 
@@ -38,7 +38,7 @@ func TestLostGroupsClaimIsReported(t *testing.T) {
 		Operation: acl.Read, Permission: acl.Deny}}})
 	alter(deny)
 	u.awaitNo(health.GroupsClaimMissing)
-	if u.newest().TokenGroups {
+	if u.Newest().TokenGroups {
 		t.Error("tokens still have groups")
 	}
 }

@@ -18,7 +18,7 @@ func TestBrokenRulesAreReportedOnce(t *testing.T) {
 	}
 	expect := func(kind health.Kind, problem string) {
 		t.Helper()
-		u.await(problem, func() bool {
+		u.Await(problem, func() bool {
 			all := u.findings(kind)
 			return len(all) == 1 && strings.Contains(all[0].Problem, problem)
 		})
@@ -39,17 +39,17 @@ func TestRestoreTopicUnderRules(t *testing.T) {
 	l := oldRecords(t)
 	l.recordRetention("604800000")
 	delete(l.c.Nodes[0].Settings.Kafka, "log.retention.hours")
-	l.restartAll()
+	l.RestartAll()
 	l.expectOffsets("t")
 	l.c.Nodes[0].ask(t, message.CmdAlterConfigs, message.AlterConfigs{Resources: []message.AlterResource{{Type: 4,
 		Ops: []message.AlterConfig{{Key: config.RuleMaxRetention, Value: new("r.:1d")}, {Key: config.RuleValidation, Value: new("r.:value")}}}}})
-	l.await("the rules", func() bool { return len(l.newest().TopicRules()) == 2 })
+	l.Await("the rules", func() bool { return len(l.Newest().TopicRules()) == 2 })
 	r := message.BackupRequest{Op: message.BackupRestoreTopic, Topic: "t", As: "r.t"}
-	if task := l.runBackupTask(r); !strings.Contains(task.Error, config.RuleValidation) {
+	if task := l.RunBackupTask(r); !strings.Contains(task.Error, config.RuleValidation) {
 		t.Errorf("without validation: %+v", task)
 	}
 	r.Configs = map[string]string{config.ValidateValues: "true"}
-	if task := l.runBackupTask(r); task.Error != "" {
+	if task := l.RunBackupTask(r); task.Error != "" {
 		t.Fatalf("with validation: %+v", task)
 	}
 	l.expectOffsets("r.t", 0, 1, 2)

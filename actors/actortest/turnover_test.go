@@ -22,13 +22,13 @@ func (u unequal) found(nodes int, level cluster.FeatureLevel) {
 	u.t.Helper()
 	all := u.c.Nodes
 	u.c.Nodes = all[:nodes]
-	atLevel(level, func() {
+	AtLevel(level, func() {
 		u.restart(u.c.Nodes...)
-		u.await("all nodes", func() bool { return len(u.newest().Nodes) == nodes })
+		u.Await("all nodes", func() bool { return len(u.Newest().Nodes) == nodes })
 	})
 	u.c.Nodes[0].ask(u.t, message.CmdCreateTopics, message.CreateTopics{Topics: []message.CreateTopic{
 		{Name: "t", Partitions: 1, ReplicationFactor: 3, Configs: map[string]string{"segment.ms": "1"}}}})
-	u.await("the topic", func() bool { return u.newest().Topics["t"] != nil })
+	u.Await("the topic", func() bool { return u.Newest().Topics["t"] != nil })
 	u.c.Nodes = all
 }
 
@@ -36,7 +36,7 @@ func (u unequal) admit(n *Node) {
 	u.t.Helper()
 	n.Settings.Join = u.c.Nodes[n.ID-2].Settings.RaftAddr
 	n.Start()
-	u.await("the join", func() bool { return u.newest().Nodes[kafka.NodeID(n.ID)] != nil })
+	u.Await("the join", func() bool { return u.Newest().Nodes[kafka.NodeID(n.ID)] != nil })
 	u.c.RunFor(3 * time.Second)
 }
 
@@ -45,15 +45,15 @@ func (u unequal) expectExpiry(at time.Time) {
 	u.t.Helper()
 	first := u.client.ReadLog("t", 0).End
 	for i := range time.Duration(3) {
-		u.send("t", at.Add(u.c.Now+i*time.Second))
+		u.Send("t", at.Add(u.c.Now+i*time.Second))
 	}
-	u.await("expiry", func() bool { return u.client.ReadLog("t", 0).Start > first })
+	u.Await("expiry", func() bool { return u.client.ReadLog("t", 0).Start > first })
 }
 
 // joinWithoutFile lets a node that sets nothing join three that limit the size of partitions.
 func joinWithoutFile(t *testing.T, level cluster.FeatureLevel) (u unequal, joiner *Node) {
 	u = newUnequal(t, 4)
-	setOn(u.c.Nodes[:3], retentionBytes, "1")
+	SetOn(u.c.Nodes[:3], retentionBytes, "1")
 	u.found(3, level)
 	u.admit(u.node("4"))
 	return u, u.node("4")
@@ -64,20 +64,20 @@ func (u unequal) unregister(n *Node) {
 	id := kafka.NodeID(n.ID)
 	n.Crash()
 	u.node("1").ask(u.t, message.CmdUnregister, message.Unregister{Node: id})
-	u.await("the removal", func() bool { return u.newest().Nodes[id] == nil })
+	u.Await("the removal", func() bool { return u.Newest().Nodes[id] == nil })
 }
 
 func (u unequal) raise(by *Node) {
 	u.t.Helper()
 	by.ask(u.t, message.CmdUpdateFeatures, message.UpdateFeatures{Features: []message.UpdateFeature{
 		{Name: cluster.ChronikVersion, Level: int16(cluster.MaxLevel), Type: 1}}})
-	u.await("the raise", func() bool { return u.newest().AtLeast(cluster.MaxLevel) })
+	u.Await("the raise", func() bool { return u.Newest().AtLeast(cluster.MaxLevel) })
 }
 
 // confirmAsAdvised expects doctor's first advice to be a confirmation, and gives it.
 func (u unequal) confirmAsAdvised(problem string, by *Node) {
 	u.t.Helper()
-	u.await("the finding", func() bool {
+	u.Await("the finding", func() bool {
 		found := u.findings(health.SettingsDiffer)
 		return len(found) == 1 && strings.Contains(found[0].Problem, problem)
 	})
@@ -85,7 +85,7 @@ func (u unequal) confirmAsAdvised(problem string, by *Node) {
 	if !first.Is(remedy.ConfirmExpiry) {
 		u.t.Fatalf("the first advice is: %s", first)
 	}
-	nodes := slices.Sorted(maps.Keys(u.newest().Nodes))
+	nodes := slices.Sorted(maps.Keys(u.Newest().Nodes))
 	by.ask(u.t, message.CmdSetNodeState, message.SetNodeState{Nodes: nodes, Confirm: first.Args[0]})
 	u.awaitNo(health.SettingsDiffer)
 }
@@ -107,7 +107,7 @@ func TestSettingsAreTakenByAJoiningNode(t *testing.T) {
 
 func TestSettingsOfAJoiningNodeCountAtLevel5(t *testing.T) {
 	u, joiner := joinWithoutFile(t, cluster.Level5)
-	if n := u.newest().Nodes[4]; n.Followed != "" || n.Inherited != "" || joiner.retentionBytes() != -1 {
+	if n := u.Newest().Nodes[4]; n.Followed != "" || n.Inherited != "" || joiner.retentionBytes() != -1 {
 		t.Errorf("the new node uses %d, and is stored as %+v", joiner.retentionBytes(), n)
 	}
 	u.unregister(joiner)
@@ -117,11 +117,11 @@ func TestSettingsOfAJoiningNodeCountAtLevel5(t *testing.T) {
 
 func TestSettingsThatANodeFollowsOutlastRecovery(t *testing.T) {
 	u := newUnequal(t, 4)
-	setOn(u.c.Nodes[:3], retentionHours, "-1")
+	SetOn(u.c.Nodes[:3], retentionHours, "-1")
 	u.begin(nil)
-	u.send("t", Epoch.Add(-aMonth))
+	u.Send("t", Epoch.Add(-aMonth))
 	u.recoverOn(u.node("4")) // it starts from a snapshot
-	if n := u.newest().Nodes[4]; n.Followed == "" {
+	if n := u.Newest().Nodes[4]; n.Followed == "" {
 		t.Errorf("the survivor is stored as %+v", n)
 	}
 	u.confirm(u.node("4"), u.advised(health.SettingsDiffer, "-1 on node 4 (inherited", remedy.ConfirmExpiry)[0])
@@ -131,12 +131,12 @@ func TestSettingsThatANodeFollowsOutlastRecovery(t *testing.T) {
 func TestSettingsOfADeadDefaultOutlastTheRaise(t *testing.T) {
 	u := newUnequal(t, 3)
 	u.c.UseAutopilot(5 * time.Second)
-	setOn(u.c.Nodes[1:], retentionHours, "1")
-	atLevel(cluster.Level5, func() { u.begin(nil) })
+	SetOn(u.c.Nodes[1:], retentionHours, "1")
+	AtLevel(cluster.Level5, func() { u.begin(nil) })
 	u.restart(u.c.Nodes...)
-	u.send("t", Epoch.Add(-2*time.Hour))
+	u.Send("t", Epoch.Add(-2*time.Hour))
 	u.node("1").Leave()
-	u.await("the death", func() bool { return u.newest().Nodes[1].Dead })
+	u.Await("the death", func() bool { return u.Newest().Nodes[1].Dead })
 	u.keptUnder(u.node("2"))
 	u.advised(health.SettingsDiffer, "604800000 on node 1 (default", remedy.StartNode)
 	u.raise(u.node("2"))
@@ -148,9 +148,9 @@ func TestSettingsOfADeadDefaultOutlastTheRaise(t *testing.T) {
 func TestSettingsOfAJoiningNodeFollowARollingRemoval(t *testing.T) {
 	u := newUnequal(t, 4)
 	founders := u.c.Nodes[:3]
-	setOn(founders, retentionHours, "-1")
+	SetOn(founders, retentionHours, "-1")
 	u.begin(nil)
-	u.send("t", Epoch.Add(-aMonth))
+	u.Send("t", Epoch.Add(-aMonth))
 	for _, n := range founders {
 		u.keptUnder(u.node("4"))
 		delete(n.Settings.Kafka, retentionHours)
@@ -164,13 +164,13 @@ func TestSettingsOfAJoiningNodeFollowARollingRemoval(t *testing.T) {
 func replaceFounders(t *testing.T, level cluster.FeatureLevel) (u unequal, successors []*Node) {
 	u = newUnequal(t, 6)
 	u.c.UseAutopilot(20 * time.Second)
-	setOn(u.c.Nodes, retentionHours, "24")
+	SetOn(u.c.Nodes, retentionHours, "24")
 	u.found(3, level)
 	successors = u.c.Nodes[3:]
 	for i, n := range successors {
 		u.admit(n)
 		u.c.Nodes[i].Leave()
-		u.await("healing", func() bool { return u.c.Unhealed() == "" && u.newest().Nodes[kafka.NodeID(i+1)].Dead })
+		u.Await("healing", func() bool { return u.c.Unhealed() == "" && u.Newest().Nodes[kafka.NodeID(i+1)].Dead })
 	}
 	return u, successors
 }
@@ -184,7 +184,7 @@ func TestExpiryOutlastsTheFounders(t *testing.T) {
 // The voters may have been put back from copies in which a node was dead that has returned since.
 func TestAssentOfDeadNodesIsAwaitedBriefly(t *testing.T) {
 	u, successors := replaceFounders(t, cluster.MaxLevel)
-	setOn(successors, "autopilot.dead.node.timeout.ms", "3600000")
+	SetOn(successors, "autopilot.dead.node.timeout.ms", "3600000")
 	u.restart(successors...)
 	expires := func(n *Node) bool { return !n.Handle.Node.Expiry().Paused }
 	u.c.RunFor(metadata.StaleAfter / 2)
@@ -199,7 +199,7 @@ func TestAssentOfDeadNodesIsAwaitedBriefly(t *testing.T) {
 func TestSettingsOfDeadNodesFollowOnceConfirmed(t *testing.T) {
 	u, successors := replaceFounders(t, cluster.MaxLevel)
 	roll := func(hours string) {
-		setOn(successors, retentionHours, hours)
+		SetOn(successors, retentionHours, hours)
 		for _, n := range successors {
 			u.restart(n)
 		}
@@ -213,7 +213,7 @@ func TestSettingsOfDeadNodesFollowOnceConfirmed(t *testing.T) {
 
 func TestSkewedClockAmongTheLastNodes(t *testing.T) {
 	u, successors := replaceFounders(t, cluster.MaxLevel)
-	u.send("t", Epoch.Add(u.c.Now))
+	u.Send("t", Epoch.Add(u.c.Now))
 	odd := successors[0]
 	odd.Skew = aMonth
 	u.restart(odd)
@@ -235,7 +235,7 @@ func TestSkewedClocksOfAMinority(t *testing.T) {
 	minority[0].ask(t, message.CmdCreateTopics, message.CreateTopics{Topics: []message.CreateTopic{
 		{Name: "wide", Partitions: 1, ReplicationFactor: 5}}})
 	minority[0].ask(t, message.CmdPin, message.Pin{Topic: "t", Pinned: true})
-	u.send("t", Epoch.Add(u.c.Now))
+	u.Send("t", Epoch.Add(u.c.Now))
 	u.c.RunFor(time.Second)
 	for _, n := range u.c.Nodes {
 		n.Crash()
@@ -255,14 +255,14 @@ func TestSettingsOfADeadNodeHoldUntilConfirmed(t *testing.T) {
 	for _, sets := range []bool{true, false} {
 		u := newUnequal(t, 3)
 		u.c.UseAutopilot(5 * time.Second)
-		setOn(u.c.Nodes[1:], retentionHours, "1")
+		SetOn(u.c.Nodes[1:], retentionHours, "1")
 		if sets {
-			setOn(u.c.Nodes[:1], retentionHours, "-1")
+			SetOn(u.c.Nodes[:1], retentionHours, "-1")
 		}
 		u.begin(nil)
-		u.send("t", Epoch.Add(-2*time.Hour))
+		u.Send("t", Epoch.Add(-2*time.Hour))
 		u.node("1").Leave()
-		u.await("the death", func() bool { return u.newest().Nodes[1].Dead })
+		u.Await("the death", func() bool { return u.Newest().Nodes[1].Dead })
 		u.keptUnder(u.node("2"))
 		u.confirmAsAdvised("on node 1 (dead", u.node("2"))
 		u.awaitExpiry()

@@ -35,7 +35,7 @@ func (p *validatedProducer) round() {
 	}
 	p.rounds++
 	path, text := "/subjects/"+validatedTopic+"-value/versions", fixedSchema(fmt.Sprint("v", p.rounds))
-	p.client.askRegistry(p.client.anyBroker, "POST", path, text, func(s schemaapi.Schema, err *schemaapi.Error) {
+	p.client.askRegistry(p.client.AnyBroker, "POST", path, text, func(s schemaapi.Schema, err *schemaapi.Error) {
 		if err != nil {
 			p.w.c.Fail("registering %s: %v", text, err)
 			return
@@ -50,7 +50,7 @@ func (p *validatedProducer) produce(addr string, id int32) {
 		c.After(5*pause, p.round)
 		return
 	}
-	for i, value := range [][]byte{framed(id, "x"), framed(-id, "x"), nil} {
+	for i, value := range [][]byte{Framed(id, "x"), Framed(-id, "x"), nil} {
 		p.client.Ask(addr, c.validatedRequest(nil, value), func(resp kmsg.Response, err error) {
 			if value == nil {
 				c.After(5*pause, p.round)
@@ -69,7 +69,8 @@ func (p *validatedProducer) produce(addr string, id int32) {
 	}
 }
 
-func framed(id int32, payload string) []byte {
+// Framed prefixes an Avro payload with its schema id.
+func Framed(id int32, payload string) []byte {
 	return append(schema.AppendPrefix(nil, schema.Avro, id, nil), payload...)
 }
 

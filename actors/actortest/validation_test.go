@@ -26,10 +26,10 @@ func startValidation(t *testing.T, nodes int, mode string) *validationScene {
 	w, created := startRegistry(t, nodes), false
 	w.client.CreateTopicWith(validatedTopic, 1, 1, map[string]string{config.ValidateValues: "true", config.ValidationMode: mode},
 		func() { created = true })
-	w.await("the topic", func() bool { return created })
+	w.Await("the topic", func() bool { return created })
 	id := w.registerSchema(w.c.Nodes[0], validatedTopic+"-value")
 	w.c.RunFor(time.Second)
-	return &validationScene{w, w.c.Nodes[w.newest().Topics[validatedTopic].Partitions[0].Replicas[0]-1], framed(id, "x")}
+	return &validationScene{w, w.c.Nodes[w.Newest().Topics[validatedTopic].Partitions[0].Replicas[0]-1], Framed(id, "x")}
 }
 
 // expect pipelines requests, and compares the offset or error of each batch.
@@ -53,7 +53,7 @@ func (s *validationScene) expect(want string, requests ...*kmsg.ProduceRequest) 
 			}
 		})
 	}
-	s.await("the responses", func() bool { return left == 0 })
+	s.Await("the responses", func() bool { return left == 0 })
 	if strings.Join(got, " ") != want {
 		s.t.Fatalf("got %v, want %s", got, want)
 	}
@@ -90,20 +90,20 @@ func TestValidationKeepsOrder(t *testing.T) {
 func TestValidationAcknowledgesRetries(t *testing.T) {
 	s := startValidation(t, 1, "enforce")
 	s.expect("0", s.sequenced(0, s.valid))
-	_, _ = s.askRegistry(s.node, "DELETE", "/subjects/"+validatedTopic+"-value", "")
+	_, _ = s.AskRegistry(s.node, "DELETE", "/subjects/"+validatedTopic+"-value", "")
 	s.expect("0 INVALID_RECORD 1", s.sequenced(0, s.valid), s.sequenced(1, s.valid), s.sequenced(1, nil))
-	s.c.awaitProblem(t, health.SchemaViolations, "refused")
+	s.c.AwaitProblem(t, health.SchemaViolations, "refused")
 	s.registerSchema(s.node, validatedTopic+"-value") // the cache still says that it is deleted
 	s.expect("2", s.sequenced(2, s.valid))
 	s.c.RunFor(5 * time.Minute)
-	s.c.awaitProblem(t, health.SchemaViolations, "")
+	s.c.AwaitProblem(t, health.SchemaViolations, "")
 }
 
 func TestValidationWithoutRegistry(t *testing.T) {
 	s := startValidation(t, 3, "enforce")
 	s.stopRegistry()
 	s.expect("NOT_ENOUGH_REPLICAS OUT_OF_ORDER_SEQUENCE_NUMBER", s.sequenced(0, s.valid), s.sequenced(1, nil))
-	s.c.awaitProblem(t, health.ValidationUnavailable, validatedTopic)
+	s.c.AwaitProblem(t, health.ValidationUnavailable, validatedTopic)
 	s.startRegistry()
 	s.c.RunFor(10 * time.Second)
 	s.expect("0 1", s.sequenced(0, s.valid), s.sequenced(1, nil))
@@ -119,8 +119,8 @@ func TestValidationReportNeverWaits(t *testing.T) {
 	if took := s.c.Now - began; took > time.Second {
 		t.Errorf("producing took %v", took)
 	}
-	s.c.awaitProblem(t, health.SchemaViolations, "stored")
-	s.c.awaitProblem(t, health.ValidationUnavailable, validatedTopic)
+	s.c.AwaitProblem(t, health.SchemaViolations, "stored")
+	s.c.AwaitProblem(t, health.ValidationUnavailable, validatedTopic)
 }
 
 func TestValidationWithoutAcks(t *testing.T) {
@@ -144,7 +144,7 @@ func TestValidationNeedsLevel4(t *testing.T) {
 	req := &kmsg.CreateTopicsRequest{Version: 5, TimeoutMillis: 3000, Topics: []kmsg.CreateTopicsRequestTopic{{
 		Topic: validatedTopic, NumPartitions: 1, ReplicationFactor: 1,
 		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: config.ValidateValues, Value: new("true")}}}}}
-	w.ask(w.client.anyBroker, req, func(r kmsg.Response) bool {
+	w.Ask(w.client.AnyBroker, req, func(r kmsg.Response) bool {
 		text := r.(*kmsg.CreateTopicsResponse).Topics[0].ErrorMessage
 		return text != nil && strings.Contains(*text, "cluster upgrade")
 	})

@@ -20,7 +20,7 @@ var mutants = slices.Concat(
 	expiryMutants,
 	httpMutants,
 	idleMutants,
-	lakeMutants, rewriteMutants,
+	icebergMutants, rewriteMutants,
 	previewMutants,
 	backupMutants,
 	storeMutants,

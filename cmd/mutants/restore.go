@@ -2,7 +2,7 @@ package main
 
 var (
 	restoreSimulation = []string{"-count=1 -run ^TestRestore$ ./actors/actortest"}
-	restoreScenes     = []string{"-count=1 -run ^TestRestore. ./actors/actortest"}
+	restoreScenes     = []string{"-count=1 -run ^TestRestore. ./actors/actortest ./actors/objectstore/table/simtest"}
 	downloadTests     = []string{"-count=1 ./actors/objectstore/restore"}
 )
 

@@ -85,4 +85,6 @@
 //	deletion.go     deletions
 //	pins.go         the files that restore points need
 //	publish*.go     the outside catalog: commits, obsolete entries, logins, AWS Glue
+//
+// Package simtest has the tests that need a cluster.
 package table

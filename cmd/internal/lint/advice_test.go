@@ -123,7 +123,8 @@ var followedElsewhere = map[remedy.Entry]struct{ file, quote string }{
 
 func TestEveryRemedyIsFollowed(t *testing.T) {
 	// Only these tests have a cluster on which to follow one.
-	tests := readAll(t, "cmd/internal/e2e/*/*_test.go", "cmd/chronik-server/*_test.go", "actors/actortest/*.go")
+	tests := readAll(t, "cmd/internal/e2e/*/*_test.go", "cmd/chronik-server/*_test.go", "actors/actortest/*.go",
+		"actors/objectstore/table/simtest/*.go")
 	tests = regexp.MustCompile(`(?m)(// |notAdvised\().*$`).ReplaceAllString(tests, "")
 	named := regexp.MustCompile(`remedy\.\w+`).FindAllString(tests, -1)
 	declared := regexp.MustCompile(`(\w+) += (?:Safe|Lossy)\{\s*Name: +"(.*?)"`).

@@ -1,4 +1,4 @@
-package actortest
+package simtest
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -20,25 +21,25 @@ import (
 )
 
 // newTableWithHistory has the rows "0a 1b", of which the topic has lost the first.
-func newTableWithHistory(t *testing.T, level cluster.FeatureLevel) lakeScene {
-	var w lakeScene
-	atLevel(level, func() { w = newLakeScene(t, 1, config.TableSnapshots+"=1000") })
+func newTableWithHistory(t *testing.T, level cluster.FeatureLevel) fixture {
+	var w fixture
+	actortest.AtLevel(level, func() { w = newTable(t, 1, config.TableSnapshots+"=1000") })
 	w.put(0, "a")
 	w.expectRows("0a")
 	w.put(0, "b")
 	w.expectRows("0a 1b")
-	w.trim("t", 1)
+	w.Trim("t", 1)
 	return w
 }
 
-func (w lakeScene) prefix() string { return w.c.Nodes[0].Settings.ObjectStore }
+func (w fixture) prefix() string { return w.c.Nodes[0].Settings.ObjectStore }
 
-func (w lakeScene) bucket() objectstore.Store { return w.c.Objects.At(w.prefix()) }
+func (w fixture) bucket() objectstore.Store { return w.c.Objects.At(w.prefix()) }
 
 // successor prepares a cluster that restores the newest point.
-func (w lakeScene) successor(nodes int) lakeScene {
+func (w fixture) successor(nodes int) fixture {
 	url := w.prefix() + "-next"
-	next := lakeScene{&tieredCluster{lossClients: newRestoreCluster(w.t, w.c.Seed+1, nodes, w.c.Objects, url)}}
+	next := fixtureOf(w.t, actortest.NewScene(w.t, w.c.Seed+1, nodes, w.c.Objects, url))
 	for _, n := range next.c.Nodes {
 		n.Skew, n.Settings.RestoreFrom = w.c.Nodes[0].Skew+w.c.Now, w.prefix()
 	}
@@ -46,7 +47,7 @@ func (w lakeScene) successor(nodes int) lakeScene {
 }
 
 // contents returns the files of the tables whose keys have a suffix.
-func (w lakeScene) contents(suffix string) map[string][]byte {
+func (w fixture) contents(suffix string) map[string][]byte {
 	all := map[string][]byte{}
 	for _, key := range w.filesWith(suffix) {
 		all[key], _ = w.bucket().Get(w.t.Context(), key, 1<<20)
@@ -54,11 +55,11 @@ func (w lakeScene) contents(suffix string) map[string][]byte {
 	return all
 }
 
-func (w lakeScene) filesWith(suffix string) []string {
+func (w fixture) filesWith(suffix string) []string {
 	return slices.DeleteFunc(w.files(), func(key string) bool { return !strings.HasSuffix(key, suffix) })
 }
 
-func (w lakeScene) store(files map[string][]byte) {
+func (w fixture) store(files map[string][]byte) {
 	for key, data := range files {
 		if err := w.bucket().Put(w.t.Context(), key, int64(len(data)), bytes.NewReader(data)); err != nil {
 			w.t.Fatal(err)
@@ -66,8 +67,8 @@ func (w lakeScene) store(files map[string][]byte) {
 	}
 }
 
-func (w lakeScene) problems(point string) (objects []string) {
-	task := w.runBackupTask(message.BackupRequest{Op: message.BackupVerify, Point: point})
+func (w fixture) problems(point string) (objects []string) {
+	task := w.RunBackupTask(message.BackupRequest{Op: message.BackupVerify, Point: point})
 	if task.Error != "" {
 		w.t.Fatal(task.Error)
 	}
@@ -77,11 +78,11 @@ func (w lakeScene) problems(point string) (objects []string) {
 	return objects
 }
 
-func (w lakeScene) expectRestoring() {
+func (w fixture) expectRestoring() {
 	w.t.Helper()
-	w.c.awaitProblem(w.t, health.RestoreNeedsSource, "the table of t")
+	w.c.AwaitProblem(w.t, health.RestoreNeedsSource, "the table of t")
 	w.c.RunFor(5 * time.Second)
-	list, err := AwaitCall(w.client, admincall.ListTables, admincall.ListTablesRequest{})
+	list, err := actortest.AwaitCall(w.client, admincall.ListTables, admincall.ListTablesRequest{})
 	if err != nil || list.Tables[0].Table.State != admincall.TableRestoring || w.table().Version != 0 {
 		w.t.Fatalf("%+v, %v", list, err)
 	}
@@ -93,7 +94,7 @@ func TestTableAfterRestore(t *testing.T) {
 		for _, byHand := range []string{"nothing", ".avro", ""} {
 			t.Run(fmt.Sprint(level, byHand), func(t *testing.T) {
 				w := newTableWithHistory(t, level)
-				if m := w.takePoint(); (m.Tables == 1) != (level == cluster.Level6) {
+				if m := w.TakePoint(); (m.Tables == 1) != (level == cluster.Level6) {
 					t.Fatalf("the point has %d tables", m.Tables)
 				}
 				w.put(0, "c")
@@ -102,12 +103,12 @@ func TestTableAfterRestore(t *testing.T) {
 				w.store(map[string][]byte{unfinished: []byte(w.prefix() + "/")})
 				next := w.successor(1)
 				next.store(w.contents(byHand))
-				next.boot()
+				next.Boot()
 				next.put(0, "x", "y")
 				next.expectRows("0a 1b 2c 2x 3y")
 				next.expectGaps(0, 1)
-				next.c.awaitProblem(t, health.RestoreNeedsSource, "")
-				next.await("the end of all references to the source", func() bool {
+				next.c.AwaitProblem(t, health.RestoreNeedsSource, "")
+				next.Await("the end of all references to the source", func() bool {
 					return !strings.Contains(fmt.Sprintf("%s", next.contents("")), w.prefix()+"/")
 				})
 			})
@@ -120,32 +121,32 @@ func TestRestoredTableGetsSkippedRecords(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
 	w.put(0, "c")
-	w.takePoint()
-	w.trim("t", 3)
+	w.TakePoint()
+	w.Trim("t", 3)
 	w.c.RunFor(time.Second)
 	w.c.Objects.Before = nil
 	w.put(0, "d")
 	w.expectRows("0a 1b 3d")
 	next := w.successor(1)
-	next.boot()
+	next.Boot()
 	next.expectRows("0a 1b 2c 3d")
 	w.deleteTopic()
-	w.restoreTopic("t", "t", time.Time{})
+	w.RestoreTopic("t", "t", time.Time{})
 	w.expectRows("0a 1b 2c 3d")
 }
 
 // TestTableCopiedByHandAtLevel5: such a cluster copies nothing itself. It neither adopts nor overwrites half a copy.
 func TestTableCopiedByHandAtLevel5(t *testing.T) {
 	w := newTableWithHistory(t, cluster.Level5)
-	w.takePoint()
-	atLevel(cluster.Level5, func() {
+	w.TakePoint()
+	actortest.AtLevel(cluster.Level5, func() {
 		next := w.successor(1)
 		next.store(w.contents(".avro"))
-		next.boot()
+		next.Boot()
 		next.put(0, "x")
-		next.c.awaitProblem(t, health.TableStalled, "has no metadata file")
+		next.c.AwaitProblem(t, health.TableStalled, "has no metadata file")
 		next.store(w.contents(".json"))
-		next.c.awaitProblem(t, health.TableStalled, "is missing")
+		next.c.AwaitProblem(t, health.TableStalled, "is missing")
 		next.store(w.contents(".parquet"))
 		next.expectRows("0a 1b 2x")
 	})
@@ -153,12 +154,12 @@ func TestTableCopiedByHandAtLevel5(t *testing.T) {
 
 // TestRestoredTableRemembersErasures: a repair after the restore does not bring an erased row back.
 func TestRestoredTableRemembersErasures(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putKeys("abc")
-	runTableTask(w.c, w.client, admincall.EraseRows, tableTaskFor(w.c, w.table(), "key-b"))
-	w.takePoint()
+	actortest.RunTableTask(w.c, w.client, admincall.EraseRows, actortest.TableTaskFor(w.c, w.table(), "key-b"))
+	w.TakePoint()
 	next := w.successor(1)
-	next.boot()
+	next.Boot()
 	next.expectRows("0a 2c")
 	for _, key := range next.filesWith(".parquet") {
 		next.store(map[string][]byte{key: nil})
@@ -171,13 +172,13 @@ func TestRestoredTableRemembersErasures(t *testing.T) {
 func TestIdleTablesAfterRestore(t *testing.T) {
 	for _, deleted := range []bool{false, true} {
 		w := newTableWithHistory(t, cluster.MaxLevel)
-		w.setConfigs("t", config.TableEnable+"=false")
+		w.SetConfigs("t", config.TableEnable+"=false")
 		if deleted {
 			w.deleteTopic()
 		}
-		w.takePoint()
+		w.TakePoint()
 		next := w.successor(3)
-		next.boot()
+		next.Boot()
 		next.expectRows("0a 1b")
 	}
 }
@@ -186,13 +187,13 @@ func TestIdleTablesAfterRestore(t *testing.T) {
 func TestPointKeepsTable(t *testing.T) {
 	for _, dropped := range []bool{false, true} {
 		w := newTableWithHistory(t, cluster.MaxLevel)
-		point, pinned := w.takePoint().ID, w.filesWith(".parquet")
+		point, pinned := w.TakePoint().ID, w.filesWith(".parquet")
 		if dropped {
 			w.drop()
 		} else {
-			w.setConfigs("t", config.TableRetention+"=1000")
-			w.await("retention", func() bool { return w.table().Rows == 0 })
-			w.setConfigs("t", config.TableRetention+"=-1")
+			w.SetConfigs("t", config.TableRetention+"=1000")
+			w.Await("retention", func() bool { return w.table().Rows == 0 })
+			w.SetConfigs("t", config.TableRetention+"=-1")
 		}
 		w.put(0, "c")
 		w.c.RunFor(20 * time.Second)
@@ -200,12 +201,12 @@ func TestPointKeepsTable(t *testing.T) {
 			t.Fatal(problems)
 		}
 		next := w.successor(1)
-		next.boot()
+		next.Boot()
 		next.expectRows("0a 1b")
 		next.acceptLaterRows(w.table().Metadata)
 
-		w.runBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: point})
-		w.await("the sweep", func() bool { return !slices.Contains(w.files(), pinned[0]) && !w.table().Dropping })
+		w.RunBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: point})
+		w.Await("the sweep", func() bool { return !slices.Contains(w.files(), pinned[0]) && !w.table().Dropping })
 	}
 }
 
@@ -216,11 +217,11 @@ func TestTableWithLostMetadataIsRestored(t *testing.T) {
 		suffix string
 	}{{cluster.Level6, ".json"}, {cluster.Level6, ".avro"}, {cluster.Level5, ".avro"}} {
 		w := newTableWithHistory(t, c.level)
-		w.takePoint()
-		w.loseObjects(w.filesWith(c.suffix)...)
+		w.TakePoint()
+		w.LoseObjects(w.filesWith(c.suffix)...)
 		next := w.successor(1)
 		next.c.Nodes[0].Settings.RestorePartial = true
-		next.boot()
+		next.Boot()
 		next.followRepairAdvice()
 		next.put(0, "x")
 		next.expectRows("0a 1b 2x")
@@ -229,15 +230,15 @@ func TestTableWithLostMetadataIsRestored(t *testing.T) {
 
 func TestPointVerifiesTable(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
-	point, intact := w.takePoint().ID, w.contents("")
+	point, intact := w.TakePoint().ID, w.contents("")
 	for _, key := range []string{w.filesWith(".parquet")[0], w.table().Dir() + w.table().Metadata} {
-		flipStoredBit(t, w.bucket(), key, 20)
+		actortest.FlipStoredBit(t, w.bucket(), key, 20)
 		corrupt := w.problems(point)
-		w.loseObjects(key)
+		w.LoseObjects(key)
 		if want := []string{"t " + key}; !slices.Equal(corrupt, want) || !slices.Equal(w.problems(point), want) {
 			t.Errorf("%s: %q, and then %q", key, corrupt, w.problems(point))
 		}
-		if task := w.runBackupTask(message.BackupRequest{Op: message.BackupCreate}); !strings.Contains(task.Error, "rows of the table of t") {
+		if task := w.RunBackupTask(message.BackupRequest{Op: message.BackupCreate}); !strings.Contains(task.Error, "rows of the table of t") {
 			t.Errorf("a point without %s: %+v", key, task)
 		}
 		w.store(intact)
@@ -250,15 +251,15 @@ func TestTableWaitsForItsSource(t *testing.T) {
 		for _, way := range []string{"put back", "copy", "drop"} {
 			t.Run(fmt.Sprint(level, way), func(t *testing.T) {
 				w := newTableWithHistory(t, level)
-				w.takePoint()
+				w.TakePoint()
 				metadata, all := w.contents(".json"), w.contents("")
-				putBack := w.loseObjects(w.files()...)
+				putBack := w.LoseObjects(w.files()...)
 				next, want := w.successor(1), "0a 1b 2x"
 				next.store(metadata)
-				next.boot()
+				next.Boot()
 				next.put(0, "x")
 				next.expectRestoring()
-				next.awaitRemedy(health.TableStalled, remedy.DropTable)
+				next.AwaitRemedy(health.TableStalled, remedy.DropTable)
 				switch way {
 				case "put back":
 					putBack()
@@ -269,8 +270,8 @@ func TestTableWaitsForItsSource(t *testing.T) {
 					want = "1b 2x"
 				}
 				next.expectRows(want)
-				next.expectCondition(health.TableStalled, false)
-				next.expectCondition(health.RestoreNeedsSource, false)
+				next.ExpectCondition(health.TableStalled, false)
+				next.ExpectCondition(health.RestoreNeedsSource, false)
 			})
 		}
 	}
@@ -279,48 +280,48 @@ func TestTableWaitsForItsSource(t *testing.T) {
 func TestLostTableFileNeedsPartialRestore(t *testing.T) {
 	for _, corrupt := range []bool{false, true} {
 		w := newTableWithHistory(t, cluster.MaxLevel)
-		w.takePoint()
+		w.TakePoint()
 		key := w.filesWith(".parquet")[1]
 		if corrupt {
-			flipStoredBit(t, w.bucket(), key, 20)
+			actortest.FlipStoredBit(t, w.bucket(), key, 20)
 		} else {
-			w.loseObjects(key)
+			w.LoseObjects(key)
 		}
 		next := w.successor(1)
-		next.boot()
-		next.c.awaitProblem(t, health.TableStalled, path.Base(key))
-		if task := runTableTask(next.c, next.client, admincall.EraseRows, tableTaskFor(next.c, next.table(), "k")); !strings.Contains(task.Error, "being restored") {
+		next.Boot()
+		next.c.AwaitProblem(t, health.TableStalled, path.Base(key))
+		if task := actortest.RunTableTask(next.c, next.client, admincall.EraseRows, actortest.TableTaskFor(next.c, next.table(), "k")); !strings.Contains(task.Error, "being restored") {
 			t.Fatalf("an erasure during the copy: %+v", task)
 		}
 		next.c.Nodes[0].Settings.RestorePartial = true
-		next.restartAll()
+		next.RestartAll()
 		next.followRepairAdvice()
 		next.expectRows("0a 1b")
 	}
 }
 
-func (w lakeScene) followRepairAdvice() {
+func (w fixture) followRepairAdvice() {
 	w.t.Helper()
-	w.awaitRemedy(health.TableFilesMissing, remedy.RepairTable)
-	if task := runTableTask(w.c, w.client, admincall.RepairTable, tableTaskFor(w.c, w.table())); task.Error != "" {
+	w.AwaitRemedy(health.TableFilesMissing, remedy.RepairTable)
+	if task := actortest.RunTableTask(w.c, w.client, admincall.RepairTable, actortest.TableTaskFor(w.c, w.table())); task.Error != "" {
 		w.t.Fatal(task.Error)
 	}
-	w.c.awaitProblem(w.t, health.TableFilesMissing, "")
+	w.c.AwaitProblem(w.t, health.TableFilesMissing, "")
 }
 
 // TestTableWithLostFileAdoptsItsSuccessor: the coordinator dies between a metadata file and its command.
 func TestTableWithLostFileAdoptsItsSuccessor(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.c.RunFor(5 * time.Second)
-	w.loseObjects(w.filesWith(".parquet")[1])
-	opened, err := iceberg.Open(lateCopy{tableFiles: tableFiles{w.bucket(), w.table().Dir()}, model: &tableModel{}}, w.table().Metadata)
+	w.LoseObjects(w.filesWith(".parquet")[1])
+	opened, err := iceberg.Open(writableFiles{actortest.TableFiles{Store: w.bucket(), Dir: w.table().Dir()}}, w.table().Metadata)
 	if err == nil {
-		_, err = opened.Commit(iceberg.Change{Now: Epoch, Rand: w.c.Rand})
+		_, err = opened.Commit(iceberg.Change{Now: actortest.Epoch, Rand: w.c.Rand})
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.restartAll()
+	w.RestartAll()
 	w.followRepairAdvice()
 	w.expectRows("0a 1b")
 }
@@ -329,24 +330,24 @@ func TestTableWithLostFileAdoptsItsSuccessor(t *testing.T) {
 func TestPointDuringTableCopy(t *testing.T) {
 	for _, finished := range []bool{false, true} {
 		w := newTableWithHistory(t, cluster.MaxLevel)
-		w.takePoint()
+		w.TakePoint()
 		second := w.successor(1)
 		w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
-		second.boot()
+		second.Boot()
 		second.put(0, "x")
 		second.expectRestoring()
-		point := second.takePoint().ID
+		point := second.TakePoint().ID
 		if finished {
 			w.c.Objects.Before = nil
 			second.expectRows("0a 1b 2x")
-			w.loseObjects(w.files()...)
+			w.LoseObjects(w.files()...)
 		}
 		if problems := second.problems(point); len(problems) > 0 {
 			t.Fatal(problems)
 		}
 		w.c.Objects.Before = nil
 		third := second.successor(1)
-		third.boot()
+		third.Boot()
 		third.expectRows("0a 1b 2x")
 	}
 }
@@ -355,7 +356,7 @@ func TestRestoredTopicHasItsTable(t *testing.T) {
 	for original, want := range map[string]string{"in use": "0a 1b", "deleted": "0a 1b 2c", "dropped": "0a 1b"} {
 		t.Run(original, func(t *testing.T) {
 			w := newTableWithHistory(t, cluster.MaxLevel)
-			point, dir := w.takePoint().ID, w.table().Dir()
+			point, dir := w.TakePoint().ID, w.table().Dir()
 			w.put(0, "c")
 			w.expectRows("0a 1b 2c")
 			if original != "in use" {
@@ -365,16 +366,16 @@ func TestRestoredTopicHasItsTable(t *testing.T) {
 				w.drop()
 			}
 			w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
-			w.restoreTopic("t", "restored", time.Time{}) // its table sorts first
+			w.RestoreTopic("t", "restored", time.Time{}) // its table sorts first
 			w.c.RunFor(10 * time.Second)
-			deletion := w.runBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: point})
+			deletion := w.RunBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: point})
 			if kept := original == "deleted"; (w.table().Dir() == dir) != kept || (deletion.Error == "") != kept {
 				t.Fatalf("%+v; deleting its point: %q", w.table(), deletion.Error)
 			}
 			w.c.Objects.Before = nil
 			w.expectRows(want)
-			w.send("restored", Epoch)
-			w.await("the new row", func() bool { return len(w.rows()) == len(strings.Fields(want))+1 })
+			w.Send("restored", actortest.Epoch)
+			w.Await("the new row", func() bool { return len(w.rows()) == len(strings.Fields(want))+1 })
 		})
 	}
 }

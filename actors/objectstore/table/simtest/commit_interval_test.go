@@ -1,4 +1,4 @@
-package actortest
+package simtest
 
 import (
 	"strings"
@@ -9,7 +9,7 @@ import (
 )
 
 func TestCommitIntervalShortenedDuringARound(t *testing.T) {
-	w := newLakeScene(t, 1, config.TableInterval+"=3600000")
+	w := newTable(t, 1, config.TableInterval+"=3600000")
 	committing := false
 	w.c.Objects.PutTime = func(key string) time.Duration {
 		if !strings.HasSuffix(key, ".metadata.json") {
@@ -19,8 +19,8 @@ func TestCommitIntervalShortenedDuringARound(t *testing.T) {
 		return 5 * time.Second
 	}
 	w.put(0, "a")
-	w.await("the commit", func() bool { return committing })
-	w.setConfigs("t", config.TableInterval+"=500")
+	w.Await("the commit", func() bool { return committing })
+	w.SetConfigs("t", config.TableInterval+"=500")
 	w.put(0, "b")
 	w.expectRows("0a 1b")
 }

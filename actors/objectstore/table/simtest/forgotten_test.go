@@ -1,9 +1,10 @@
-package actortest
+package simtest
 
 import (
 	"strings"
 	"testing"
 
+	"chronik/actors/actortest"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
@@ -11,21 +12,21 @@ import (
 )
 
 // rollBack starts a copy of the data directories that was made before the table was started.
-func (w lakeScene) rollBack(next lakeScene) {
+func (w fixture) rollBack(next fixture) {
 	w.put(0, "a")
 	w.expectRows("0a")
-	runTogether(w.tieredCluster)
-	next.boot()
-	runTogether(next.tieredCluster)
-	next.alterFence(message.FenceTakeOver)
-	runTogether(next.tieredCluster)
-	next.expectCondition(health.ObjectUnexplained, true)
+	actortest.RunTogether(w)
+	next.Boot()
+	actortest.RunTogether(next)
+	next.AlterFence(message.FenceTakeOver)
+	actortest.RunTogether(next)
+	next.ExpectCondition(health.ObjectUnexplained, true)
 }
 
 // TestTableForgottenWithItsTopic follows the steps in table-reference.md.
 func TestTableForgottenWithItsTopic(t *testing.T) {
-	w := lakeScene{newTieredCluster(t, 1)}
-	next := lakeScene{w.clone()}
+	w := startCluster(t, 1)
+	next := w.clone()
 	w.createTable(1, 1)
 	w.rollBack(next)
 	old, files := w.files(), w.contents("")
@@ -42,25 +43,25 @@ func TestTableForgottenWithItsTopic(t *testing.T) {
 	next.drop()
 	next.expectRows("0a 0x")
 	next.remove(old...)
-	next.c.awaitProblem(t, health.ObjectUnexplained, "")
+	next.c.AwaitProblem(t, health.ObjectUnexplained, "")
 	next.put(0, "y")
 	next.expectRows("0a 0x 1y")
 }
 
 // TestTableForgottenByItsTopic: the first step is enough, since the topic's id names the directory.
 func TestTableForgottenByItsTopic(t *testing.T) {
-	w, created := lakeScene{newTieredCluster(t, 1)}, false
+	w, created := startCluster(t, 1), false
 	w.client.CreateTopicWith("t", 1, 1, map[string]string{config.TableInterval: "500"}, func() { created = true })
-	w.await("the topic", func() bool { return created })
-	runTogether(w.tieredCluster)
-	next := lakeScene{w.clone()}
-	w.setConfigs("t", config.TableEnable+"=true")
-	w.await("the table", func() bool { return w.table() != nil && w.table().Version > 0 })
+	w.Await("the topic", func() bool { return created })
+	actortest.RunTogether(w)
+	next := w.clone()
+	w.SetConfigs("t", config.TableEnable+"=true")
+	w.Await("the table", func() bool { return w.table() != nil && w.table().Version > 0 })
 	w.rollBack(next)
 
 	next.put(0, "x")
-	next.setConfigs("t", config.TableEnable+"=true")
-	next.await("the table", func() bool { return next.table() != nil && next.table().Version > 0 })
+	next.SetConfigs("t", config.TableEnable+"=true")
+	next.Await("the table", func() bool { return next.table() != nil && next.table().Version > 0 })
 	next.expectRows("0a 0x")
-	next.c.awaitProblem(t, health.ObjectUnexplained, "")
+	next.c.AwaitProblem(t, health.ObjectUnexplained, "")
 }

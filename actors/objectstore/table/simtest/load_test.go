@@ -1,4 +1,4 @@
-package actortest
+package simtest
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest"
 	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
 	"chronik/protocol/config"
@@ -14,14 +15,14 @@ import (
 // TestTablesTakeTurns: with memory for one file, the queue is longer than a coordinator waits. No file is written in vain.
 func TestTablesTakeTurns(t *testing.T) {
 	const tables, minutes = 16, 24
-	w := lakeScene{&tieredCluster{lossClients: newRestoreCluster(t, 1, 1, nil, ObjectStoreURL)}}
+	w := prepareCluster(t, 1)
 	w.c.Nodes[0].Settings.Kafka["node.memory.bytes"] = fmt.Sprint(4 << 30)
 	delete(w.c.Nodes[0].Settings.Kafka, "object.store.sweep.interval.ms")
-	w.boot()
+	w.Boot()
 	for i := range tables {
 		w.client.CreateTopicWith(fmt.Sprint("t", i), 1, 1, map[string]string{config.TableEnable: "true"}, func() {})
 	}
-	w.await("the tables", func() bool { return w.newest() != nil && len(w.newest().Tables) == tables })
+	w.Await("the tables", func() bool { return w.Newest() != nil && len(w.Newest().Tables) == tables })
 	puts := 0
 	w.c.Objects.PutTime = func(key string) time.Duration {
 		if !strings.HasSuffix(key, ".parquet") {
@@ -32,12 +33,12 @@ func TestTablesTakeTurns(t *testing.T) {
 	}
 	for range minutes {
 		for i := range tables {
-			w.send(fmt.Sprint("t", i), Epoch)
+			w.Send(fmt.Sprint("t", i), actortest.Epoch)
 		}
 		w.c.RunFor(time.Minute)
 	}
 	files := 0
-	for _, table := range w.newest().Tables {
+	for _, table := range w.Newest().Tables {
 		files += int(table.Files)
 		if table.Rows < minutes/2 {
 			t.Errorf("%s has %d rows", table.Name, table.Rows)
@@ -46,23 +47,23 @@ func TestTablesTakeTurns(t *testing.T) {
 	if puts > files+1 {
 		t.Errorf("%d files were written, and %d committed", puts, files)
 	}
-	w.expectCondition(health.TableStalled, false)
+	w.ExpectCondition(health.TableStalled, false)
 }
 
 // TestTableDropFreesFullStore: the old files go although the next generation cannot be written.
 func TestTableDropFreesFullStore(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.put(0, "a")
 	w.expectRows("0a")
-	w.trim("t", -1)
+	w.Trim("t", -1)
 	w.failTables(objectstore.ErrDenied, objectstore.OpPut)
 	w.drop()
-	w.await("an empty store", func() bool { return len(w.files()) == 0 })
+	w.Await("an empty store", func() bool { return len(w.files()) == 0 })
 }
 
 // TestUnreadableSnapshotStopsSweep: commits do not need an old manifest list, but deletions do.
 func TestUnreadableSnapshotStopsSweep(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.put(0, "a")
 	w.expectRows("0a")
 	var old []string
@@ -73,16 +74,16 @@ func TestUnreadableSnapshotStopsSweep(t *testing.T) {
 	}
 	w.put(0, "b")
 	w.expectRows("0a 1b")
-	putBack := w.loseObjects(old...)
-	w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+	putBack := w.LoseObjects(old...)
+	w.c.Objects.Before = func(_ *actortest.Node, _ string, op objectstore.Operation, key string) error {
 		if op == objectstore.OpDelete && strings.HasPrefix(key, w.table().Root()) {
 			t.Errorf("%s is deleted", key)
 		}
 		return nil
 	}
 	w.put(0, "c")
-	w.c.awaitProblem(t, health.SweepBlocked, "unused files of the table of t")
+	w.c.AwaitProblem(t, health.SweepBlocked, "unused files of the table of t")
 	w.expectRows("0a 1b 2c")
 	putBack()
-	w.c.awaitProblem(t, health.SweepBlocked, "")
+	w.c.AwaitProblem(t, health.SweepBlocked, "")
 }

@@ -1,10 +1,11 @@
-package actortest
+package simtest
 
 import (
 	"cmp"
 	"fmt"
 	"testing"
 
+	"chronik/actors/actortest"
 	"chronik/actors/cluster"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
@@ -51,19 +52,19 @@ func TestTableWithSharedSchema(t *testing.T) {
 			if c.released {
 				level = cluster.Level5
 			}
-			var w lakeScene
-			atLevel(level, func() { w = newLakeScene(t, 1) })
+			var w fixture
+			actortest.AtLevel(level, func() { w = newTable(t, 1) })
 			w.c.Nodes[0].Crash()
-			setOn(w.c.Nodes, "authorizer.class.name", config.StandardAuthorizer)
-			setOn(w.c.Nodes, "super.users", acl.Anonymous)
-			setOn(w.c.Nodes, "iceberg.schema.acls.strict", fmt.Sprint(c.strict))
-			w.boot()
-			w.awaitWritable()
+			actortest.SetOn(w.c.Nodes, "authorizer.class.name", config.StandardAuthorizer)
+			actortest.SetOn(w.c.Nodes, "super.users", acl.Anonymous)
+			actortest.SetOn(w.c.Nodes, "iceberg.schema.acls.strict", fmt.Sprint(c.strict))
+			w.Boot()
+			w.AwaitWritable()
 			for _, a := range append([]acl.ACL{ops}, c.acls...) {
-				insist(w.c, createACLRequest(a), func() {})
-				w.await("the ACL", func() bool { return w.newest().Rules().ACLs.Has(a) })
+				actortest.Insist(w.c, actortest.CreateACLRequest(a), func() {})
+				w.Await("the ACL", func() bool { return w.Newest().Rules().ACLs.Has(a) })
 			}
-			row := w.rowOf(framed(w.registerField(cmp.Or(c.subject, "com.R"), `"int"`), "\x02"))
+			row := w.rowOf(actortest.Framed(w.registerField(cmp.Or(c.subject, "com.R"), `"int"`), "\x02"))
 			if decoded := len(row.Leaves["a"]) > 0; decoded != c.decoded {
 				t.Errorf("decoded is %v: %+v", decoded, row)
 			}

@@ -42,8 +42,8 @@ func (c *Cluster) UseTables() {
 // expiring is a topic with retention.bytes=0, so its records survive only while its table holds back retention.
 const expiring = "expiring"
 
-// Lake checks the tables of a simulation.
-type Lake struct {
+// TableChecker checks the tables of a simulation.
+type TableChecker struct {
 	c       *Cluster
 	w       *Workload
 	client  *Client
@@ -53,40 +53,40 @@ type Lake struct {
 	seen    *cluster.Image
 }
 
-// WatchLake starts checking the cluster's tables. It returns nil if the cluster uses none.
-func WatchLake(w *Workload) *Lake {
+// WatchTables starts checking the cluster's tables. It returns nil if the cluster uses none.
+func WatchTables(w *Workload) *TableChecker {
 	if w.c.Knobs.Tables == nil {
 		return nil
 	}
-	l := &Lake{c: w.c, w: w, client: w.c.NewClient("lake"), acked: map[int64]string{}, seen: &cluster.Image{}}
-	l.client.CreateTopicWith(expiring, 1, int16(min(3, len(w.c.Nodes))),
-		map[string]string{"cleanup.policy": "delete", "retention.bytes": "0"}, l.produce)
-	l.watch()
-	return l
+	tc := &TableChecker{c: w.c, w: w, client: w.c.NewClient("rows"), acked: map[int64]string{}, seen: &cluster.Image{}}
+	tc.client.CreateTopicWith(expiring, 1, int16(min(3, len(w.c.Nodes))),
+		map[string]string{"cleanup.policy": "delete", "retention.bytes": "0"}, tc.produce)
+	tc.watch()
+	return tc
 }
 
 // produce appends a batch, or in some seeds trims the topic.
-func (l *Lake) produce() {
-	if l.w.stopped {
+func (tc *TableChecker) produce() {
+	if tc.w.stopped {
 		return
 	}
-	again := func() { l.c.After(2*pause, l.produce) }
-	l.client.leader(expiring, 0, func(addr string) {
-		switch l.sent++; {
+	again := func() { tc.c.After(2*pause, tc.produce) }
+	tc.client.leader(expiring, 0, func(addr string) {
+		switch tc.sent++; {
 		case addr == "":
 			again()
-		case l.c.Seed%3 == 1 && l.sent%20 == 0:
-			l.trimmed = true
-			l.client.Ask(addr, &kmsg.DeleteRecordsRequest{TimeoutMillis: 1000, Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: expiring,
+		case tc.c.Seed%3 == 1 && tc.sent%20 == 0:
+			tc.trimmed = true
+			tc.client.Ask(addr, &kmsg.DeleteRecordsRequest{TimeoutMillis: 1000, Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: expiring,
 				Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: -1}}}}}, func(kmsg.Response, error) { again() })
 		default:
-			value, b := fmt.Sprint("value ", l.sent), batch.NewBuilder(batch.Params{})
-			b.Add(kafka.Timestamp(Epoch.Add(l.c.Now).UnixMilli()), nil, []byte(value))
-			l.client.Ask(addr, &kmsg.ProduceRequest{Version: 7, Acks: -1, TimeoutMillis: 2000, Topics: []kmsg.ProduceRequestTopic{{
+			value, b := fmt.Sprint("value ", tc.sent), batch.NewBuilder(batch.Params{})
+			b.Add(kafka.Timestamp(Epoch.Add(tc.c.Now).UnixMilli()), nil, []byte(value))
+			tc.client.Ask(addr, &kmsg.ProduceRequest{Version: 7, Acks: -1, TimeoutMillis: 2000, Topics: []kmsg.ProduceRequestTopic{{
 				Topic: expiring, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: b.Build()}}}}}, func(r kmsg.Response, err error) {
 				if err == nil {
 					if p := r.(*kmsg.ProduceResponse).Topics[0].Partitions[0]; p.ErrorCode == 0 {
-						l.acked[p.BaseOffset] = value
+						tc.acked[p.BaseOffset] = value
 					}
 				}
 				again()
@@ -97,10 +97,10 @@ func (l *Lake) produce() {
 
 // watch checks every second that each table's highest version has at least one metadata file whose snapshots reference
 // only existing files.
-func (l *Lake) watch() {
-	l.c.After(time.Second, l.watch)
-	store, byDir := l.c.Objects.At(ObjectStoreURL), map[string][]string{}
-	for _, key := range storedKeys(store, cluster.TablesDir) {
+func (tc *TableChecker) watch() {
+	tc.c.After(time.Second, tc.watch)
+	store, byDir := tc.c.Objects.At(ObjectStoreURL), map[string][]string{}
+	for _, key := range StoredKeys(store, cluster.TablesDir) {
 		byDir[path.Dir(key)+"/"] = append(byDir[path.Dir(key)+"/"], path.Base(key))
 	}
 	for _, dir := range slices.Sorted(maps.Keys(byDir)) {
@@ -112,18 +112,19 @@ func (l *Lake) watch() {
 				continue
 			}
 			highest = version
-			_, err = namedFiles(tableFiles{store, dir}, name, byDir[dir])
+			_, err = namedFiles(TableFiles{store, dir}, name, byDir[dir])
 			if err == nil {
 				break
 			}
 		}
 		if err != nil {
-			l.c.Fail("version %d of %s: %v", highest, dir, err)
+			tc.c.Fail("version %d of %s: %v", highest, dir, err)
 		}
 	}
 }
 
-func storedKeys(store objectstore.Store, prefix string) (keys []string) {
+// StoredKeys lists the keys below a prefix.
+func StoredKeys(store objectstore.Store, prefix string) (keys []string) {
 	_ = objectstore.Walk(context.Background(), store, prefix, func(o objectstore.Object) error { // this store injects no faults
 		keys = append(keys, o.Key)
 		return nil
@@ -132,7 +133,7 @@ func storedKeys(store objectstore.Store, prefix string) (keys []string) {
 }
 
 // namedFiles counts the files that a version's snapshots reference. It fails if one is missing from the sorted list present.
-func namedFiles(files tableFiles, metadata string, present []string) (count int, err error) {
+func namedFiles(files TableFiles, metadata string, present []string) (count int, err error) {
 	t, err := iceberg.Open(files, metadata)
 	if err != nil {
 		return 0, err
@@ -147,20 +148,21 @@ func namedFiles(files tableFiles, metadata string, present []string) (count int,
 	return count, cmp.Or(err, missing)
 }
 
-type tableFiles struct {
-	store objectstore.Store
-	dir   string
+// TableFiles gives package iceberg read-only access to the directory of a table.
+type TableFiles struct {
+	Store objectstore.Store
+	Dir   string
 }
 
-func (f tableFiles) Read(name string) ([]byte, error) {
-	return f.store.Get(context.Background(), f.dir+name, 1<<30)
+func (f TableFiles) Read(name string) ([]byte, error) {
+	return f.Store.Get(context.Background(), f.Dir+name, 1<<30)
 }
 
-func (tableFiles) Write(string, []byte) error { panic("BUG: a check writes to a table") }
+func (TableFiles) Write(string, []byte) error { panic("BUG: a check writes to a table") }
 
 // TableRows returns the rows of a table's current snapshot, by partition and offset.
 func TableRows(store objectstore.Store, t *cluster.Table) (rows []datafiletest.Row, err error) {
-	files := tableFiles{store, t.Dir()}
+	files := TableFiles{store, t.Dir()}
 	opened, err := iceberg.Open(files, t.Metadata)
 	if err != nil {
 		return nil, err
@@ -215,78 +217,78 @@ func (l Log) Committed() (records []batch.Record) {
 }
 
 // image returns the newest metadata image, or the last one seen while no node is running.
-func (l *Lake) image() *cluster.Image {
-	if v := l.c.newestView(); v != nil && v.Image().Index >= l.seen.Index {
-		l.seen = v.Image()
+func (tc *TableChecker) image() *cluster.Image {
+	if v := tc.c.newestView(); v != nil && v.Image().Index >= tc.seen.Index {
+		tc.seen = v.Image()
 	}
-	return l.seen
+	return tc.seen
 }
 
-// Verify waits for the tables, compares them with their topics, and returns the number of rows. l may be nil.
-func (l *Lake) Verify(diskWasFull bool) (rows int) {
-	if l == nil || l.c.Violation != nil {
+// Verify waits for the tables, compares them with their topics, and returns the number of rows. tc may be nil.
+func (tc *TableChecker) Verify(diskWasFull bool) (rows int) {
+	if tc == nil || tc.c.Violation != nil {
 		return 0
 	}
-	l.c.Objects.FaultRate = 0
-	im := l.image()
+	tc.c.Objects.FaultRate = 0
+	im := tc.image()
 	for _, name := range slices.Sorted(maps.Keys(im.Topics)) {
-		if t := im.Topics[name]; im.FillsTable(t) && l.c.Violation == nil {
-			rows += l.verify(t, name == expiring && (diskWasFull || l.trimmed))
+		if t := im.Topics[name]; im.FillsTable(t) && tc.c.Violation == nil {
+			rows += tc.verify(t, name == expiring && (diskWasFull || tc.trimmed))
 		}
 	}
-	if l.c.Violation == nil && !l.c.RunUntil(3*time.Minute, l.every(time.Second, func() bool { return l.unswept() == "" })) {
-		l.c.Fail("unused files stay: %s", l.unswept())
+	if tc.c.Violation == nil && !tc.c.RunUntil(3*time.Minute, tc.every(time.Second, func() bool { return tc.unswept() == "" })) {
+		tc.c.Fail("unused files stay: %s", tc.unswept())
 	}
 	return rows
 }
 
 // every wraps an expensive condition so that it is evaluated at most once per d, and is false in between.
-func (l *Lake) every(d time.Duration, holds func() bool) func() bool {
+func (tc *TableChecker) every(d time.Duration, holds func() bool) func() bool {
 	var next time.Duration
 	return func() bool {
-		if l.c.Now < next {
+		if tc.c.Now < next {
 			return false
 		}
-		next = l.c.Now + d
+		next = tc.c.Now + d
 		return holds()
 	}
 }
 
 // unswept describes a table that still has unreferenced files, or returns "". It tolerates a few, because a failed Put
 // may take effect late.
-func (l *Lake) unswept() string {
-	store := l.c.Objects.At(ObjectStoreURL)
+func (tc *TableChecker) unswept() string {
+	store := tc.c.Objects.At(ObjectStoreURL)
 	pins, err := new(restorepoint.TablePins).Read(context.Background(), store)
 	if errors.Is(err, restorepoint.ErrUnderWay) { // the marker of a failed point stays for ten minutes
 		return ""
 	}
-	for _, t := range l.image().SortedTables() {
+	for _, t := range tc.image().SortedTables() {
 		var names []string
-		for _, key := range storedKeys(store, t.Dir()) {
+		for _, key := range StoredKeys(store, t.Dir()) {
 			names = append(names, path.Base(key))
 		}
 		pinned := map[string]bool{}
 		for _, metadata := range pins[t.Dir()] {
-			if opened, err := iceberg.Open(tableFiles{store, t.Dir()}, metadata); err == nil {
+			if opened, err := iceberg.Open(TableFiles{store, t.Dir()}, metadata); err == nil {
 				_ = opened.CurrentNames(func(name string) { pinned[name] = true }) // the points are verified elsewhere
 			}
 		}
 		const late = 5
-		if named, err := namedFiles(tableFiles{store, t.Dir()}, t.Metadata, names); err != nil || len(names) > named+len(pinned)+late {
+		if named, err := namedFiles(TableFiles{store, t.Dir()}, t.Metadata, names); err != nil || len(names) > named+len(pinned)+late {
 			return fmt.Sprintf("%s has %d files, and names %d (%v)", t.Name, len(names), named, err)
 		}
 	}
 	return ""
 }
 
-func (l *Lake) verify(t *cluster.Topic, mayMiss bool) int {
+func (tc *TableChecker) verify(t *cluster.Topic, mayMiss bool) int {
 	logs := make([]Log, len(t.Partitions))
 	for p := range logs {
-		logs[p] = l.client.ReadLog(t.Name, int32(p))
+		logs[p] = tc.client.ReadLog(t.Name, int32(p))
 	}
 	var table *cluster.Table
-	if !l.c.RunUntil(3*time.Minute, l.every(pause, func() bool {
-		table = l.image().Tables[t.StoredAs()]
+	if !tc.c.RunUntil(3*time.Minute, tc.every(pause, func() bool {
+		table = tc.image().Tables[t.StoredAs()]
 		for p, log := range logs {
 			if position, known := table.Position(kafka.PartitionIndex(p)); !known || int64(position.Next) < log.Stable {
 				return false
@@ -294,12 +296,12 @@ func (l *Lake) verify(t *cluster.Topic, mayMiss bool) int {
 		}
 		return true
 	})) {
-		l.c.Fail("the table of %s does not catch up: %+v", t.Name, table)
+		tc.c.Fail("the table of %s does not catch up: %+v", t.Name, table)
 		return 0
 	}
-	rows, err := TableRows(l.c.Objects.At(ObjectStoreURL), table)
+	rows, err := TableRows(tc.c.Objects.At(ObjectStoreURL), table)
 	if progress := table.Progress; err != nil || progress.Diverged > 0 || (progress.Gap != "" && !mayMiss) {
-		l.c.Fail("the table of %s: %v, %+v", t.Name, err, progress)
+		tc.c.Fail("the table of %s: %v, %+v", t.Name, err, progress)
 	}
 	byPartition := make([]map[int64]datafiletest.Row, len(logs))
 	for p := range logs {
@@ -307,21 +309,21 @@ func (l *Lake) verify(t *cluster.Topic, mayMiss bool) int {
 	}
 	for _, row := range rows {
 		if _, twice := byPartition[row.Partition][row.Offset]; twice {
-			l.c.Fail("the table of %s has offset %d of partition %d twice", t.Name, row.Offset, row.Partition)
+			tc.c.Fail("the table of %s has offset %d of partition %d twice", t.Name, row.Offset, row.Partition)
 		}
 		if row.Offset < logs[row.Partition].Stable { // clients may still be writing
 			byPartition[row.Partition][row.Offset] = row
 		}
 	}
 	for p, log := range logs {
-		if err := l.compare(t, log, byPartition[p], table.Progress.Missed, mayMiss); err != nil {
-			l.c.Fail("the table of %s, partition %d: %v", t.Name, p, err)
+		if err := tc.compare(t, log, byPartition[p], table.Progress.Missed, mayMiss); err != nil {
+			tc.c.Fail("the table of %s, partition %d: %v", t.Name, p, err)
 		}
 	}
 	return len(rows)
 }
 
-func (l *Lake) compare(t *cluster.Topic, log Log, rows map[int64]datafiletest.Row, missed int64, mayMiss bool) error {
+func (tc *TableChecker) compare(t *cluster.Topic, log Log, rows map[int64]datafiletest.Row, missed int64, mayMiss bool) error {
 	records := log.Committed()
 	for _, r := range records {
 		row, found := rows[int64(r.Offset)]
@@ -336,9 +338,9 @@ func (l *Lake) compare(t *cluster.Topic, log Log, rows map[int64]datafiletest.Ro
 		want = log.Stable - missed
 	}
 	if t.Name == expiring {
-		for _, offset := range slices.Sorted(maps.Keys(l.acked)) {
-			if row, found := rows[offset]; found && string(row.Value) != l.acked[offset] {
-				return fmt.Errorf("offset %d was %q, and its row has %q", offset, l.acked[offset], row.Value)
+		for _, offset := range slices.Sorted(maps.Keys(tc.acked)) {
+			if row, found := rows[offset]; found && string(row.Value) != tc.acked[offset] {
+				return fmt.Errorf("offset %d was %q, and its row has %q", offset, tc.acked[offset], row.Value)
 			}
 		}
 	}

@@ -1,4 +1,4 @@
-package actortest
+package simtest
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/node/health"
@@ -26,30 +27,30 @@ func TestLateCopyOfTable(t *testing.T) {
 	}{{cluster.Level6, 4, 1, ""}, {cluster.Level6, 1, 4, ""}, {cluster.Level6, 1, 4, ".parquet"}, {cluster.Level6, 4, 1, ".parquet"},
 		{cluster.Level5, 4, 1, ""}, {cluster.Level5, 1, 4, ""}, {cluster.Level5, 4, 1, ".parquet"}, {cluster.Level5, 1, 4, ".parquet"}} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
-			fill := func(w lakeScene, value string, commits int) (rows []string) {
-				w.setConfigs("t", config.TableEnable+"=true", config.TableInterval+"=500")
+			fill := func(w fixture, value string, commits int) (rows []string) {
+				w.SetConfigs("t", config.TableEnable+"=true", config.TableInterval+"=500")
 				for i := range commits {
 					w.put(0, value)
 					rows = append(rows, fmt.Sprint(i, value))
 					w.expectRows(strings.Join(rows, " "))
 				}
-				w.trim("t", int64(commits))
+				w.Trim("t", int64(commits))
 				return rows
 			}
-			w, created := lakeScene{}, false
-			atLevel(c.level, func() { w.tieredCluster = newTieredCluster(t, 1) })
+			w, created := fixture{}, false
+			actortest.AtLevel(c.level, func() { w = startCluster(t, 1) })
 			w.client.CreateTopicWith("t", 1, 1, nil, func() { created = true })
-			w.await("the topic", func() bool { return created })
-			w.takePoint()
+			w.Await("the topic", func() bool { return created })
+			w.TakePoint()
 			theirs, next := fill(w, "a", c.theirs), w.successor(1)
-			atLevel(c.level, func() {
-				next.boot()
-				next.awaitIndependence()
+			actortest.AtLevel(c.level, func() {
+				next.Boot()
+				next.AwaitIndependence()
 			})
 			own := fill(next, "x", c.own)
 			next.store(w.contents(c.suffix))
-			next.awaitRemedy(health.SweepBlocked, remedy.DropTable)
-			next.restartAll()
+			next.AwaitRemedy(health.SweepBlocked, remedy.DropTable)
+			next.RestartAll()
 			next.c.RunFor(10 * time.Second)
 			next.expectRows(strings.Join(own, " "))
 			for key := range w.contents(c.suffix) {
@@ -58,7 +59,7 @@ func TestLateCopyOfTable(t *testing.T) {
 				}
 				_ = next.bucket().Delete(t.Context(), key)
 			}
-			next.c.awaitProblem(t, health.SweepBlocked, "")
+			next.c.AwaitProblem(t, health.SweepBlocked, "")
 
 			for key, data := range w.contents("") {
 				next.store(map[string][]byte{next.table().Root() + "000001/" + path.Base(key): data})
@@ -76,40 +77,40 @@ func TestSweepFindsMissingTableFiles(t *testing.T) {
 	intact := w.contents("")
 	for _, key := range slices.Concat(w.filesWith(".parquet")[:1], w.filesWith(".avro"), []string{w.table().Dir() + w.table().Metadata}) {
 		w.store(map[string][]byte{key: intact[key][:10]})
-		w.c.awaitProblem(t, health.TableFilesMissing, key)
-		w.loseObjects(key)
-		w.restartAll()
-		w.awaitRemedy(health.TableFilesMissing, remedy.RepairTable)
+		w.c.AwaitProblem(t, health.TableFilesMissing, key)
+		w.LoseObjects(key)
+		w.RestartAll()
+		w.AwaitRemedy(health.TableFilesMissing, remedy.RepairTable)
 		w.store(intact)
-		w.c.awaitProblem(t, health.TableFilesMissing, "")
+		w.c.AwaitProblem(t, health.TableFilesMissing, "")
 	}
 }
 
 // TestRestoredClusterDeletesOnlyItsOwnFiles: a stranger among the old versions outlasts an erasure and a drop.
 func TestRestoredClusterDeletesOnlyItsOwnFiles(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putKeys("ab")
 	w.expectRows("0a 1b")
-	w.takePoint()
+	w.TakePoint()
 	next := w.successor(1)
-	next.boot()
+	next.Boot()
 	next.expectRows("0a 1b")
 	dir, inherited := next.table().Dir(), next.filesWith(".parquet")
 	stranger := dir + iceberg.DataFileName(1, w.c.Rand)
 	next.store(map[string][]byte{stranger: []byte("x")})
-	next.c.awaitProblem(t, health.SweepBlocked, stranger)
-	runTableTask(next.c, next.client, admincall.EraseRows, tableTaskFor(next.c, next.table(), "key-a", "key-b"))
+	next.c.AwaitProblem(t, health.SweepBlocked, stranger)
+	actortest.RunTableTask(next.c, next.client, admincall.EraseRows, actortest.TableTaskFor(next.c, next.table(), "key-a", "key-b"))
 	next.awaitDeletion(inherited...)
 	own := next.filesWith(".json")
 	next.drop()
 	next.awaitDeletion(own...)
 	next.c.RunFor(10 * time.Second)
-	next.c.awaitProblem(t, health.SweepBlocked, stranger)
+	next.c.AwaitProblem(t, health.SweepBlocked, stranger)
 	next.remove(stranger)
-	next.await("the drop", func() bool { return !next.table().Dropping && len(storedKeys(next.bucket(), dir)) == 0 })
+	next.Await("the drop", func() bool { return !next.table().Dropping && len(actortest.StoredKeys(next.bucket(), dir)) == 0 })
 }
 
-func (w lakeScene) remove(keys ...string) {
+func (w fixture) remove(keys ...string) {
 	for _, key := range keys {
 		if err := w.bucket().Delete(w.t.Context(), key); err != nil {
 			w.t.Fatal(err)
@@ -117,9 +118,9 @@ func (w lakeScene) remove(keys ...string) {
 	}
 }
 
-func (w lakeScene) awaitDeletion(keys ...string) {
+func (w fixture) awaitDeletion(keys ...string) {
 	w.t.Helper()
-	w.await(fmt.Sprint("the deletion of ", keys), func() bool {
+	w.Await(fmt.Sprint("the deletion of ", keys), func() bool {
 		return !slices.ContainsFunc(w.files(), func(key string) bool { return slices.Contains(keys, key) })
 	})
 }
@@ -127,9 +128,9 @@ func (w lakeScene) awaitDeletion(keys ...string) {
 // TestRestoredClusterOwnsWhatItsVersionsName: release 0.4.0 wrote no ownership lists.
 func TestRestoredClusterOwnsWhatItsVersionsName(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
-	w.takePoint()
+	w.TakePoint()
 	next := w.successor(1)
-	next.boot()
+	next.Boot()
 	next.expectRows("0a 1b")
 	next.failTables(objectstore.ErrUnavailable, objectstore.OpList)
 	files := next.files()
@@ -137,30 +138,30 @@ func TestRestoredClusterOwnsWhatItsVersionsName(t *testing.T) {
 	next.remove(next.filesWith(".txt")...)
 	next.c.Objects.Before = nil
 	next.awaitDeletion(files...)
-	next.await("the drop", func() bool { return !next.table().Dropping })
+	next.Await("the drop", func() bool { return !next.table().Dropping })
 }
 
 // TestAbandonedTableCopyIsSwept: the source's newest version loses a file during the copy, so the point's is restored.
 func TestAbandonedTableCopyIsSwept(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
-	w.takePoint()
+	w.TakePoint()
 	w.put(0, "c")
 	w.expectRows("0a 1b 2c")
 	later := slices.Max(w.filesWith(".parquet"))
-	w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+	w.c.Objects.Before = func(_ *actortest.Node, _ string, op objectstore.Operation, key string) error {
 		if op == objectstore.OpPut && strings.HasSuffix(key, ".avro") {
 			return objectstore.ErrUnavailable
 		}
 		return nil
 	}
 	next := w.successor(1)
-	next.boot()
-	next.await("the copy", func() bool { return slices.Contains(next.files(), later) })
+	next.Boot()
+	next.Await("the copy", func() bool { return slices.Contains(next.files(), later) })
 	next.c.RunFor(time.Second)
-	w.loseObjects(later)
-	next.restartAll()
+	w.LoseObjects(later)
+	next.RestartAll()
 	w.c.Objects.Before = nil
 	next.expectRows("0a 1b")
 	next.awaitDeletion(later)
-	next.expectCondition(health.SweepBlocked, false)
+	next.ExpectCondition(health.SweepBlocked, false)
 }

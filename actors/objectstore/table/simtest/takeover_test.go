@@ -1,4 +1,4 @@
-package actortest
+package simtest
 
 import (
 	"fmt"
@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
@@ -22,28 +22,28 @@ func TestTableAfterTakeOver(t *testing.T) {
 	for restarts := range 3 { // the original ends in an earlier, the same or a later epoch than the copy
 		for _, own := range [][]string{{"x"}, {"x", "y", "z"}} {
 			t.Run(fmt.Sprint(restarts, own), func(t *testing.T) {
-				w := newLakeScene(t, 1)
+				w := newTable(t, 1)
 				w.put(0, "a")
 				w.expectRows("0a")
 				w.failTables(objectstore.ErrUnavailable, objectstore.OpList)
 				w.put(0, "b") // both have it, but the copy's table does not
 				w.c.RunFor(time.Second)
-				next := lakeScene{w.clone()}
+				next := w.clone()
 				w.c.Objects.Before = nil
 				for range restarts {
-					w.restartAll()
+					w.RestartAll()
 					w.c.RunFor(3 * time.Second)
 				}
 				w.put(0, "c", "d")
 				w.expectRows("0a 1b 2c 3d")
 				files := w.files()
-				next.boot()
+				next.Boot()
 				next.put(0, own...)
-				runTogether(next.tieredCluster)
+				actortest.RunTogether(next)
 				if !slices.Equal(w.files(), files) {
 					t.Fatal("the fenced copy has changed the table")
 				}
-				next.alterFence(message.FenceTakeOver)
+				next.AlterFence(message.FenceTakeOver)
 				next.expectRows(map[int]string{1: "0a 1b 2c 2x 3d", 3: "0a 1b 2c 2x 3d 3y 4z"}[len(own)])
 				next.expectGaps(0, 2)
 			})
@@ -62,23 +62,23 @@ func TestTransactionOpenAcrossATakeOver(t *testing.T) {
 	} {
 		for _, endsFirst := range []bool{true, false} {
 			t.Run(fmt.Sprint(c.originalCommits, c.copyCommits, endsFirst), func(t *testing.T) {
-				w := newLakeScene(t, 1)
+				w := newTable(t, 1)
 				w.put(0, "a")
 				end := w.beginTransaction("o")
 				w.put(0, "b")
 				w.expectRows("0a")
 				w.c.RunFor(time.Second)
-				next := lakeScene{w.clone()}
+				next := w.clone()
 				end(w, c.originalCommits)
 				w.expectRows(c.before)
-				next.boot()
+				next.Boot()
 				if endsFirst {
 					end(next, c.copyCommits)
 				}
-				runTogether(next.tieredCluster)
-				next.alterFence(message.FenceTakeOver)
+				actortest.RunTogether(next)
+				next.AlterFence(message.FenceTakeOver)
 				if !endsFirst {
-					next.await("the adoption", func() bool { return next.table().Rows > 1 })
+					next.Await("the adoption", func() bool { return next.table().Rows > 1 })
 					next.c.RunFor(3 * time.Second)
 					end(next, c.copyCommits)
 				}
@@ -92,21 +92,21 @@ func TestTransactionOpenAcrossATakeOver(t *testing.T) {
 
 // A second transaction keeps the original's table from reaching the first one's marker, so the position fits both logs.
 func TestTwoTransactionsOpenAcrossATakeOver(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.put(0, "a")
 	endFirst := w.beginTransaction("o")
 	w.put(0, "b")
 	endSecond := w.beginTransaction("q")
 	w.expectRows("0a")
 	w.c.RunFor(time.Second)
-	next := lakeScene{w.clone()}
+	next := w.clone()
 	endFirst(w, false)
 	w.expectRows("0a 2b")
-	next.boot()
+	next.Boot()
 	endFirst(next, true)
 	endSecond(next, true)
-	runTogether(next.tieredCluster)
-	next.alterFence(message.FenceTakeOver)
+	actortest.RunTogether(next)
+	next.AlterFence(message.FenceTakeOver)
 	next.expectRows("0a 1o 2b 2b 3q")
 }
 
@@ -114,32 +114,32 @@ func TestTwoTransactionsOpenAcrossATakeOver(t *testing.T) {
 func TestRestoreOfAnUncheckedPosition(t *testing.T) {
 	for _, what := range []string{"cluster", "topic"} {
 		t.Run(what, func(t *testing.T) {
-			w := newLakeScene(t, 1)
+			w := newTable(t, 1)
 			w.put(0, "a")
 			endFirst := w.beginTransaction("o")
 			w.put(0, "b")
 			endSecond := w.beginTransaction("q")
 			w.expectRows("0a")
 			w.c.RunFor(time.Second)
-			next := lakeScene{w.clone()}
+			next := w.clone()
 			endFirst(w, false)
 			endSecond(w, false)
-			w.await("both markers", func() bool { return w.table().Progress.Positions[0].Next == 6 })
-			next.boot()
+			w.Await("both markers", func() bool { return w.table().Progress.Positions[0].Next == 6 })
+			next.Boot()
 			endFirst(next, true)
-			runTogether(next.tieredCluster)
-			next.alterFence(message.FenceTakeOver)
+			actortest.RunTogether(next)
+			next.AlterFence(message.FenceTakeOver)
 			next.expectRows("0a 2b")
 			if unread, _ := next.table().Unread([]cluster.LogBounds{{End: 5}}); unread != 4 {
 				t.Errorf("%d offsets count as unread, want 4", unread)
 			}
-			next.takePoint()
+			next.TakePoint()
 			if what == "cluster" {
 				next = next.successor(1)
-				next.boot()
+				next.Boot()
 			} else {
 				next.deleteTopic()
-				next.restoreTopic("t", "t", time.Time{})
+				next.RestoreTopic("t", "t", time.Time{})
 			}
 			next.expectRows("0a 1o 2b 2b")
 		})
@@ -147,35 +147,35 @@ func TestRestoreOfAnUncheckedPosition(t *testing.T) {
 }
 
 // beginTransaction writes a record to t-0. The result ends the transaction, here or in a copy.
-func (w lakeScene) beginTransaction(value string) func(in lakeScene, commit bool) {
-	addr := w.client.anyBroker
-	w.ask(addr, &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: value, CoordinatorType: 1},
+func (w fixture) beginTransaction(value string) func(in fixture, commit bool) {
+	addr := w.client.AnyBroker
+	w.Ask(addr, &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: value, CoordinatorType: 1},
 		func(r kmsg.Response) bool { return r.(*kmsg.FindCoordinatorResponse).ErrorCode == 0 })
 	var p *kmsg.InitProducerIDResponse
-	w.ask(addr, &kmsg.InitProducerIDRequest{TransactionalID: &value, TransactionTimeoutMillis: 900_000}, func(r kmsg.Response) bool {
+	w.Ask(addr, &kmsg.InitProducerIDRequest{TransactionalID: &value, TransactionTimeoutMillis: 900_000}, func(r kmsg.Response) bool {
 		p = r.(*kmsg.InitProducerIDResponse)
 		return p.ErrorCode == 0
 	})
-	w.ask(addr, &kmsg.AddPartitionsToTxnRequest{TransactionalID: value, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch,
+	w.Ask(addr, &kmsg.AddPartitionsToTxnRequest{TransactionalID: value, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch,
 		Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{0}}}}, func(r kmsg.Response) bool {
 		return r.(*kmsg.AddPartitionsToTxnResponse).Topics[0].Partitions[0].ErrorCode == 0
 	})
 	producer := &batch.Producer{ID: kafka.ProducerID(p.ProducerID), Epoch: kafka.ProducerEpoch(p.ProducerEpoch)}
-	at := kafka.Timestamp(Epoch.Add(w.c.Now).UnixMilli() | 1) // never a whole second, which a takeover does not trust
+	at := kafka.Timestamp(actortest.Epoch.Add(w.c.Now).UnixMilli() | 1) // never a whole second, which a takeover does not trust
 	raw := batch.Build(batch.Params{Producer: producer, Transactional: true},
 		[]batch.Record{{Timestamp: at, Value: []byte(value)}})
-	w.ask(addr, &kmsg.ProduceRequest{Version: 8, TransactionID: &value, Acks: -1, TimeoutMillis: 3000,
+	w.Ask(addr, &kmsg.ProduceRequest{Version: 8, TransactionID: &value, Acks: -1, TimeoutMillis: 3000,
 		Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: raw}}}}},
 		func(r kmsg.Response) bool { return r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0 })
-	return func(in lakeScene, commit bool) {
-		in.ask(in.client.anyBroker, &kmsg.EndTxnRequest{TransactionalID: value, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Commit: commit},
+	return func(in fixture, commit bool) {
+		in.Ask(in.client.AnyBroker, &kmsg.EndTxnRequest{TransactionalID: value, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Commit: commit},
 			func(r kmsg.Response) bool { return r.(*kmsg.EndTxnResponse).ErrorCode == 0 })
 	}
 }
 
 // TestTableAfterRecover: the survivor's metadata and log are both older than the table.
 func TestTableAfterRecover(t *testing.T) {
-	w := newLakeScene(t, 3)
+	w := newTable(t, 3)
 	w.put(0, "a")
 	w.expectRows("0a")
 	survivor := w.c.Nodes[0]
@@ -185,41 +185,41 @@ func TestTableAfterRecover(t *testing.T) {
 	for _, n := range w.c.Nodes {
 		n.Leave()
 	}
-	recoverWithPowerCuts(t, survivor)
+	actortest.RecoverWithPowerCuts(t, survivor)
 	survivor.Return()
 	w.put(0, "x", "y", "z")
-	w.alterFence(message.FenceTakeOver)
+	w.AlterFence(message.FenceTakeOver)
 	w.expectRows("0a 1b 1x 2c 2y 3z")
 	w.expectGaps(0, 2)
 }
 
 // Both copies write in the same epoch. That recover then skips epochs does not make their logs equal.
 func TestTableAfterRecoverOfACopy(t *testing.T) {
-	rounded := kafka.Timestamp(Epoch.UnixMilli())
+	rounded := kafka.Timestamp(actortest.Epoch.UnixMilli())
 	t.Run("different times", func(t *testing.T) { recoverCopyWithTable(t, rounded+1, rounded+2) })
 	t.Run("one rounded time", func(t *testing.T) { recoverCopyWithTable(t, rounded, rounded) })
 }
 
 func recoverCopyWithTable(t *testing.T, originalTime, copyTime kafka.Timestamp) {
-	w := newLakeScene(t, 3)
+	w := newTable(t, 3)
 	w.put(0, "a")
 	w.expectRows("0a")
 	w.c.RunFor(time.Second)
-	original, next := lakeScene{w.clone()}, lakeScene{w.clone()}
-	original.boot()
+	original, next := w.clone(), w.clone()
+	original.Boot()
 	original.putAt(originalTime, "bc")
 	original.expectRows("0a 1b 2c")
-	next.boot()
+	next.Boot()
 	next.putAt(copyTime, "x")
 	survivor := next.c.Nodes[0]
 	next.c.RunFor(time.Second)
 	for _, n := range next.c.Nodes {
 		n.Leave()
 	}
-	recoverWithPowerCuts(t, survivor)
+	actortest.RecoverWithPowerCuts(t, survivor)
 	survivor.Return()
-	runTogether(next.tieredCluster)
-	next.alterFence(message.FenceTakeOver)
+	actortest.RunTogether(next)
+	next.AlterFence(message.FenceTakeOver)
 	next.expectRows("0a 1b 1x 2c")
 }
 
@@ -227,8 +227,8 @@ func recoverCopyWithTable(t *testing.T, originalTime, copyTime kafka.Timestamp) 
 func TestTableAfterTakeOverByALiveSnapshot(t *testing.T) {
 	for _, nodes := range []int{1, 3} { // a restart, or recover
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
-			run := func() lakeScene {
-				w := newLakeScene(t, nodes)
+			run := func() fixture {
+				w := newTable(t, nodes)
 				w.put(0, "a")
 				w.expectRows("0a")
 				return w
@@ -241,14 +241,14 @@ func TestTableAfterTakeOverByALiveSnapshot(t *testing.T) {
 			live.put(0, "x")
 			live.c.RunFor(time.Second)
 			live.c.Objects = original.c.Objects
-			next := lakeScene{live.clone()}
+			next := live.clone()
 			if nodes > 1 {
-				recoverWithPowerCuts(t, next.c.Nodes[0])
+				actortest.RecoverWithPowerCuts(t, next.c.Nodes[0])
 			}
 			next.c.Nodes[0].Return()
-			next.alterFence(message.FenceDetach)
-			runTogether(next.tieredCluster)
-			next.alterFence(message.FenceTakeOver)
+			next.AlterFence(message.FenceDetach)
+			actortest.RunTogether(next)
+			next.AlterFence(message.FenceTakeOver)
 			next.expectRows("0a 1b 1x 2c")
 		})
 	}
@@ -258,23 +258,23 @@ func TestTableAfterTakeOverByALiveSnapshot(t *testing.T) {
 func TestTableAfterRecoverBehindAMarker(t *testing.T) {
 	for commit, rows := range map[bool]string{true: "0a 1b 2o 4c", false: "0a 1b 4c"} {
 		t.Run(fmt.Sprint(commit), func(t *testing.T) {
-			w := newLakeScene(t, 3)
+			w := newTable(t, 3)
 			w.put(0, "a")
 			w.expectRows("0a")
 			w.failTables(objectstore.ErrUnavailable, objectstore.OpList)
-			w.restartAll()
+			w.RestartAll()
 			w.put(0, "b")
 			w.beginTransaction("o")(w, commit)
 			w.c.RunFor(time.Second)
-			next := lakeScene{w.clone()}
+			next := w.clone()
 			w.c.Objects.Before = nil
 			w.put(0, "c")
 			w.expectRows(rows)
-			recoverWithPowerCuts(t, next.c.Nodes[0])
+			actortest.RecoverWithPowerCuts(t, next.c.Nodes[0])
 			next.c.Nodes[0].Return()
 			next.put(0, "x")
-			runTogether(next.tieredCluster)
-			next.alterFence(message.FenceTakeOver)
+			actortest.RunTogether(next)
+			next.AlterFence(message.FenceTakeOver)
 			next.expectRows(rows + " 4x")
 		})
 	}
@@ -284,7 +284,7 @@ func TestTableAfterRecoverBehindAMarker(t *testing.T) {
 func TestTableFarBehindAtATakeOver(t *testing.T) {
 	for _, originalCommits := range []bool{true, false} {
 		t.Run(fmt.Sprint(originalCommits), func(t *testing.T) {
-			w := newLakeScene(t, 1)
+			w := newTable(t, 1)
 			w.put(0, "a")
 			w.expectRows("0a")
 			w.failTables(objectstore.ErrUnavailable, objectstore.OpList)
@@ -295,42 +295,20 @@ func TestTableFarBehindAtATakeOver(t *testing.T) {
 			}
 			end := w.beginTransaction("o")
 			w.c.RunFor(time.Second)
-			next := lakeScene{w.clone()}
+			next := w.clone()
 			w.c.Objects.Before = nil
 			end(w, originalCommits)
-			w.await("the marker", func() bool { return w.table().Progress.Positions[0].Next == 9 })
-			next.boot()
+			w.Await("the marker", func() bool { return w.table().Progress.Positions[0].Next == 9 })
+			next.Boot()
 			end(next, true)
-			runTogether(next.tieredCluster)
-			next.slowReads(8 * time.Second)
-			next.alterFence(message.FenceTakeOver)
-			next.await("the checked position", func() bool {
+			actortest.RunTogether(next)
+			next.SlowTableReads(8 * time.Second)
+			next.AlterFence(message.FenceTakeOver)
+			next.Await("the checked position", func() bool {
 				p := next.table().Progress.Positions[0]
 				return p.Next == 9 && !p.Adopted
 			})
 			next.expectRows("0a 1b 2b 3b 4b 5b 6b 7o")
 		})
-	}
-}
-
-// slowReads delays each fetch by which a table reads records.
-func (w lakeScene) slowReads(d time.Duration) {
-	delayed := map[*message.Fetch]bool{}
-	w.c.AfterStep = func() {
-		for i := len(w.c.runnable) - 1; i >= 0; i-- {
-			m := w.c.runnable[i]
-			m.user = slices.DeleteFunc(m.user, func(mail any) bool {
-				f, ok := actor.UnwrapEnvelopeMessage(mail).(*message.Fetch)
-				if !ok || !f.Undelayed || f.MaxBytes <= 1 || delayed[f] {
-					return false
-				}
-				delayed[f] = true
-				w.c.After(d, func() { m.PostUserMessage(mail) })
-				return true
-			})
-			if !m.ready() {
-				w.c.take(i).queued = false
-			}
-		}
 	}
 }

@@ -1,10 +1,11 @@
-package actortest
+package simtest
 
 import (
 	"net/http"
 	"strings"
 	"testing"
 
+	"chronik/actors/actortest"
 	"chronik/actors/cluster"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
@@ -19,13 +20,13 @@ func TestTableFindsSchemaContext(t *testing.T) {
 		{"a configured context", config.ValidationContext + "=.values", `{"a":{"value":"x"}}`, "a.value"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w := newLakeScene(t, 1)
-			w.setConfigs("t", c.setting)
+			w := newTable(t, 1)
+			w.SetConfigs("t", c.setting)
 			w.registerField("other-value", `{"type":"record","name":"S","fields":[{"name":"other","type":"string"}]}`)
 			w.registerField(":.values:t-value", `{"type":"record","name":"S","fields":[{"name":"value","type":"string"}]}`)
-			data := framed(w.registerField(":.keys:t-key", `"string"`), "\x02x")
+			data := actortest.Framed(w.registerField(":.keys:t-key", `"string"`), "\x02x")
 			w.putRecord(0, batch.Record{Key: data, Value: data})
-			w.await("the row", func() bool { return w.table().Rows == 1 })
+			w.Await("the row", func() bool { return w.table().Rows == 1 })
 			if row := w.rows()[0]; string(row.KeyJSON) != c.key || len(row.Leaves[c.column]) == 0 || row.Value != nil {
 				t.Errorf("want the key %s and only the column %s, got %s and %+v", c.key, c.column, row.KeyJSON, row)
 			}
@@ -52,12 +53,12 @@ func TestTableKeepsValuesOfAmbiguousIDs(t *testing.T) {
 		{"deleted", auto, "other-value", "t-value", []string{"", "?permanent=true"}, "a.other", true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w := newLakeScene(t, 1)
-			w.setConfigs("t", c.setting)
+			w := newTable(t, 1)
+			w.SetConfigs("t", c.setting)
 			w.registerField(c.inDefault, `{"type":"record","name":"S","fields":[{"name":"other","type":"string"}]}`)
 			id := w.registerField(":.b:"+c.inB, `{"type":"record","name":"S","fields":[{"name":"value","type":"string"}]}`)
 			for _, query := range c.deletions {
-				if _, err := w.askRegistry(w.c.Nodes[0], http.MethodDelete, "/subjects/:.b:"+c.inB+query, ""); err != nil {
+				if _, err := w.AskRegistry(w.c.Nodes[0], http.MethodDelete, "/subjects/:.b:"+c.inB+query, ""); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -65,8 +66,8 @@ func TestTableKeepsValuesOfAmbiguousIDs(t *testing.T) {
 			if len(c.deletions) == 1 {
 				payload = "\x02x"
 			}
-			w.putRecord(0, batch.Record{Value: framed(id, payload)})
-			w.await("the row", func() bool { return w.table().Rows == 1 })
+			w.putRecord(0, batch.Record{Value: actortest.Framed(id, payload)})
+			w.Await("the row", func() bool { return w.table().Rows == 1 })
 			row, reasons := w.rows()[0], w.table().Progress.Quality.Reasons
 			if len(row.Leaves[c.column]) == 0 || (row.Value != nil) != c.raw || (len(reasons) > 0) != c.raw {
 				t.Errorf("want the column %s and raw=%t, got %+v and %+v", c.column, c.raw, row, reasons)
@@ -76,10 +77,10 @@ func TestTableKeepsValuesOfAmbiguousIDs(t *testing.T) {
 }
 
 func TestReleasedTableKeepsDefaultContext(t *testing.T) {
-	var w lakeScene
-	atLevel(cluster.Level5, func() { w = newLakeScene(t, 1) })
+	var w fixture
+	actortest.AtLevel(cluster.Level5, func() { w = newTable(t, 1) })
 	w.registerField(":.b:t-value", `{"type":"record","name":"S","fields":[{"name":"value","type":"string"}]}`)
-	if row := w.rowOf(framed(w.registerField("R", `"string"`), "\x02x")); len(row.Leaves["a"]) == 0 || row.Value == nil {
+	if row := w.rowOf(actortest.Framed(w.registerField("R", `"string"`), "\x02x")); len(row.Leaves["a"]) == 0 || row.Value == nil {
 		t.Errorf("want the column a and the raw value, got %+v", row)
 	}
 }

@@ -1,4 +1,4 @@
-package actortest
+package simtest
 
 import (
 	"path"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -22,13 +23,13 @@ import (
 	"chronik/protocol/must"
 )
 
-func (w lakeScene) attach(table kafka.TopicID) {
-	w.command(message.CmdAttachTable, must.JSON(message.AttachTable{Table: table, Topic: w.newest().Topics["t"].StoredAs()}))
+func (w fixture) attach(table kafka.TopicID) {
+	w.command(message.CmdAttachTable, must.JSON(message.AttachTable{Table: table, Topic: w.Newest().Topics["t"].StoredAs()}))
 }
 
 func TestTableIsDrainedBeforeItsTopicGoes(t *testing.T) {
 	for _, outage := range []bool{false, true} {
-		w := lakeScene{newTieredCluster(t, 3)}
+		w := startCluster(t, 3)
 		w.createTable(3, 3, config.TableInterval+"=3600000")
 		w.put(0, "a")
 		w.expectRows("0a")
@@ -46,17 +47,17 @@ func TestTableIsDrainedBeforeItsTopicGoes(t *testing.T) {
 }
 
 func TestTableRetentionInEveryState(t *testing.T) {
-	for name, enter := range map[string]func(lakeScene){
-		"frozen":        func(w lakeScene) { w.setConfigs("t", config.TableEnable+"=false") },
-		"topic deleted": func(w lakeScene) { w.deleteTopic(); w.restartAll() },
+	for name, enter := range map[string]func(fixture){
+		"frozen":        func(w fixture) { w.SetConfigs("t", config.TableEnable+"=false") },
+		"topic deleted": func(w fixture) { w.deleteTopic(); w.RestartAll() },
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newLakeScene(t, 1, config.TableSnapshots+"=1000", config.TableRetention+"=30000")
+			w := newTable(t, 1, config.TableSnapshots+"=1000", config.TableRetention+"=30000")
 			w.put(0, "a")
 			w.expectRows("0a")
 			enter(w)
 			w.expectRows("0a")
-			w.await("the expiry", func() bool {
+			w.Await("the expiry", func() bool {
 				return !slices.ContainsFunc(w.files(), func(key string) bool { return path.Ext(key) == ".parquet" })
 			})
 			w.expectRows("")
@@ -65,28 +66,28 @@ func TestTableRetentionInEveryState(t *testing.T) {
 }
 
 func TestTableGoesOnWithoutPartitionZero(t *testing.T) {
-	w := lakeScene{newTieredCluster(t, 3)}
+	w := startCluster(t, 3)
 	w.createTable(3, 1)
 	w.put(0, "a")
 	w.expectRows("0a")
-	lost := w.c.Nodes[w.newest().Topics["t"].Partitions[0].Replicas[0]-1]
+	lost := w.c.Nodes[w.Newest().Topics["t"].Partitions[0].Replicas[0]-1]
 	lost.Crash()
 	w.put(1, "b")
 	w.expectRows("0a 0b")
-	w.c.awaitProblem(t, health.TableStalled, "partition 0, which has no leader")
-	w.await("the state stalled", func() bool { // the client may ask the lost node
-		list, err := AwaitCall(w.client, admincall.ListTables, admincall.ListTablesRequest{})
+	w.c.AwaitProblem(t, health.TableStalled, "partition 0, which has no leader")
+	w.Await("the state stalled", func() bool { // the client may ask the lost node
+		list, err := actortest.AwaitCall(w.client, admincall.ListTables, admincall.ListTablesRequest{})
 		return err == nil && list.Tables[0].Table.State == admincall.TableStalled
 	})
 	lost.Start()
 	w.put(0, "c")
 	w.expectRows("0a 0b 1c")
-	w.c.awaitProblem(t, health.TableStalled, "")
+	w.c.AwaitProblem(t, health.TableStalled, "")
 }
 
 // TestTableAttachedToAnotherLog: the new topic has other records at the same offsets, and a table of its own.
 func TestTableAttachedToAnotherLog(t *testing.T) {
-	w := newLakeScene(t, 1, config.TableRetention+"=86400000")
+	w := newTable(t, 1, config.TableRetention+"=86400000")
 	w.put(0, "a", "b")
 	w.expectRows("0a 1b")
 	old := w.table()
@@ -94,36 +95,36 @@ func TestTableAttachedToAnotherLog(t *testing.T) {
 	w.createTable(1, 1)
 	w.put(0, "c", "d", "e")
 	w.c.RunFor(3 * time.Second)
-	id := w.newest().Topics["t"].StoredAs()
-	own := w.newest().Tables[id]
+	id := w.Newest().Topics["t"].StoredAs()
+	own := w.Newest().Tables[id]
 	w.attach(old.ID())
 	w.attach(old.ID())
 
 	w.c.RunFor(3 * time.Second)
-	attached := w.newest().Tables[id]
+	attached := w.Newest().Tables[id]
 	stale := []message.TableCommit{{Version: attached.Version, Next: *own}}
 	w.command(message.CmdCommitTables, must.JSON(stale))
 	w.command(message.CmdDropTable, must.JSON(message.DropTable{Topic: id}))
-	if now := w.newest().Tables[id]; now != attached || now.Dir() != old.Dir() || w.newest().TableConfig(id).Retention != 24*time.Hour {
+	if now := w.Newest().Tables[id]; now != attached || now.Dir() != old.Dir() || w.Newest().TableConfig(id).Retention != 24*time.Hour {
 		t.Fatalf("the topic has the table %+v", now)
 	}
-	replaced := w.newest().TableByID(own.ID())
-	if retention := w.newest().TableConfig(replaced.Topic).Retention; retention > 0 {
+	replaced := w.Newest().TableByID(own.ID())
+	if retention := w.Newest().TableConfig(replaced.Topic).Retention; retention > 0 {
 		t.Fatalf("the replaced table has got the retention %v", retention)
 	}
-	if rows, err := TableRows(w.c.Objects.At(ObjectStoreURL), replaced); err != nil || len(rows) != 3 {
+	if rows, err := actortest.TableRows(w.c.Objects.At(actortest.ObjectStoreURL), replaced); err != nil || len(rows) != 3 {
 		t.Fatalf("the replaced table has %d rows: %v", len(rows), err)
 	}
 	dropped := func(table *cluster.Table) {
 		w.command(message.CmdDropTable, must.JSON(message.DropTable{Topic: table.Topic, Home: table.Home}))
-		w.await("the drop", func() bool { return len(w.newest().Tables) == 1 })
+		w.Await("the drop", func() bool { return len(w.Newest().Tables) == 1 })
 	}
 	// On the way back and forth, each table recognizes the log that it has read.
 	w.attach(own.ID())
 	w.c.RunFor(3 * time.Second)
 	w.attach(old.ID())
-	dropped(w.newest().TableByID(own.ID()))
-	w.restartAll()
+	dropped(w.Newest().TableByID(own.ID()))
+	w.RestartAll()
 	w.put(0, "f")
 	w.expectRows("0a 0c 1b 1d 2e 3f")
 	w.expectGaps(0, 2)
@@ -131,7 +132,7 @@ func TestTableAttachedToAnotherLog(t *testing.T) {
 
 // TestAttachedTableKeepsItsGap: the table is attached before its coordinator could record what it has missed.
 func TestAttachedTableKeepsItsGap(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.put(0, "a")
 	w.expectRows("0a")
 	id := w.table().ID()
@@ -140,26 +141,26 @@ func TestAttachedTableKeepsItsGap(t *testing.T) {
 	w.deleteTopic()
 	w.createTable(1, 1)
 	w.attach(id)
-	if p := w.newest().TableByID(id).Progress; p.Missed != 1 {
+	if p := w.Newest().TableByID(id).Progress; p.Missed != 1 {
 		t.Fatalf("%+v", p)
 	}
 }
 
 // TestTableDrainSparesANewTopic: the topic is deleted and created again while another deletion waits for its table.
 func TestTableDrainSparesANewTopic(t *testing.T) {
-	w := newLakeScene(t, 1)
-	late := message.DeleteTopics{Topics: []message.TopicName{{Name: "t", ID: w.newest().Topics["t"].ID}}}
+	w := newTable(t, 1)
+	late := message.DeleteTopics{Topics: []message.TopicName{{Name: "t", ID: w.Newest().Topics["t"].ID}}}
 	w.deleteTopic()
 	w.createTable(1, 1)
 	w.command(message.CmdDeleteTopics, must.JSON(late))
-	if w.newest().Topics["t"] == nil {
+	if w.Newest().Topics["t"] == nil {
 		t.Fatal("the new topic was deleted")
 	}
 }
 
 func TestTableDrainStopsProducers(t *testing.T) {
-	w := newLakeScene(t, 3, config.TableInterval+"=3600000")
-	leader, _ := w.leaderOf(w.newest().Topics["t"].Partitions[0])
+	w := newTable(t, 3, config.TableInterval+"=3600000")
+	leader, _ := w.LeaderOf(w.Newest().Topics["t"].Partitions[0])
 	req := &kmsg.ProduceRequest{Version: 8, Acks: 1, TimeoutMillis: 3000, Topics: []kmsg.ProduceRequestTopic{{Topic: "t",
 		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.Build(batch.Params{}, []batch.Record{{Value: []byte("v")}})}}}}}
 	producer, acked := w.c.NewClient("producer"), int64(0)
@@ -169,13 +170,13 @@ func TestTableDrainStopsProducers(t *testing.T) {
 			if err == nil && r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0 {
 				acked++
 			}
-			if w.newest().Topics["t"] != nil {
+			if w.Newest().Topics["t"] != nil {
 				w.c.After(time.Millisecond, produce)
 			}
 		})
 	}
 	produce()
-	w.await("records", func() bool { return acked > 10 })
+	w.Await("records", func() bool { return acked > 10 })
 	w.deleteTopic()
 	w.c.RunFor(3 * time.Second)
 	if table := w.table(); table.Rows != acked || table.Progress.Gap != "" {
@@ -185,19 +186,19 @@ func TestTableDrainStopsProducers(t *testing.T) {
 
 // TestTableDrainWithoutDeletion: the pause ends by itself, and a deletion without a count is a gap.
 func TestTableDrainWithoutDeletion(t *testing.T) {
-	w := newLakeScene(t, 1)
-	n, began := w.runningBroker().Handle.Node, w.c.Now
-	n.Runtime.System.Root.Send(n.View.Replica(w.newest().Topics["t"].Partitions[0].Group), &message.DescribeReplica{PauseWrites: time.Second})
+	w := newTable(t, 1)
+	n, began := w.RunningBroker().Handle.Node, w.c.Now
+	n.Runtime.System.Root.Send(n.View.Replica(w.Newest().Topics["t"].Partitions[0].Group), &message.DescribeReplica{PauseWrites: time.Second})
 	w.put(0, "a")
 	if w.c.Now-began < time.Second {
 		t.Error("a record was accepted during the pause")
 	}
 	w.command(message.CmdDeleteTopics, must.JSON(message.DeleteTopics{Topics: []message.TopicName{{Name: "t"}}}))
-	w.c.awaitProblem(t, health.TableGap, "may lack records")
+	w.c.AwaitProblem(t, health.TableGap, "may lack records")
 }
 
 func TestTableOfAProtectedFormerTopicRefusesErasure(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putRecord(0, batch.Record{Key: []byte("k"), Value: []byte("a")})
 	w.deleteTopic()
 	w.expectRows("0a")
@@ -210,24 +211,24 @@ func TestTableOfAProtectedFormerTopicRefusesErasure(t *testing.T) {
 
 // TestTableDrainStopsANewLeader: the store holds up the deletion, and the leadership moves meanwhile.
 func TestTableDrainStopsANewLeader(t *testing.T) {
-	w := newLakeScene(t, 3)
+	w := newTable(t, 3)
 	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
 	w.put(0, "a")
-	p := w.newest().Topics["t"].Partitions[0]
-	old, _ := w.leaderOf(p)
+	p := w.Newest().Topics["t"].Partitions[0]
+	old, _ := w.LeaderOf(p)
 	w.c.NewClient("admin").Ask(old, &kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{"t"}, TimeoutMillis: 30000},
 		func(kmsg.Response, error) {})
 	w.c.RunFor(time.Second)
 	next := w.c.Nodes[0]
-	if KafkaAddr(next.ID) == old {
+	if actortest.KafkaAddr(next.ID) == old {
 		next = w.c.Nodes[1]
 	}
-	w.c.transferTo(next, p.Group)
+	w.c.TransferTo(next, p.Group)
 	w.c.RunFor(time.Second)
 	req := &kmsg.ProduceRequest{Version: 8, Acks: 1, TimeoutMillis: 3000, Topics: []kmsg.ProduceRequestTopic{{Topic: "t",
 		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.Build(batch.Params{}, []batch.Record{{Value: []byte("b")}})}}}}}
 	var code kerror.Code
-	w.ask(func() string { return KafkaAddr(next.ID) }, req, func(r kmsg.Response) bool {
+	w.Ask(func() string { return actortest.KafkaAddr(next.ID) }, req, func(r kmsg.Response) bool {
 		code = kerror.Code(r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode)
 		return true
 	})
@@ -238,53 +239,53 @@ func TestTableDrainStopsANewLeader(t *testing.T) {
 
 // TestTableDrainWaitsForALeader: a partition's only replica returns during the deletion.
 func TestTableDrainWaitsForALeader(t *testing.T) {
-	w := lakeScene{newTieredCluster(t, 3)}
+	w := startCluster(t, 3)
 	w.createTable(1, 1, config.TableInterval+"=3600000")
 	w.put(0, "a")
 	w.expectRows("0a")
 	w.put(0, "b")
-	id := w.newest().Topics["t"].Partitions[0].Replicas[0]
+	id := w.Newest().Topics["t"].Partitions[0].Replicas[0]
 	w.c.RunFor(time.Second)
 	w.c.Nodes[id-1].Crash()
 	w.c.RunFor(5 * time.Second)
-	w.c.NewClient("admin").Ask(KafkaAddr(int(id)%3+1), &kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{"t"}, TimeoutMillis: 30000},
+	w.c.NewClient("admin").Ask(actortest.KafkaAddr(int(id)%3+1), &kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{"t"}, TimeoutMillis: 30000},
 		func(kmsg.Response, error) {})
 	w.c.RunFor(3 * time.Second)
 	w.c.Nodes[id-1].Start()
-	w.await("the deletion", func() bool { return w.newest().Topics["t"] == nil })
+	w.Await("the deletion", func() bool { return w.Newest().Topics["t"] == nil })
 	w.expectRows("0a 1b")
 	w.expectGaps(0, 0)
 }
 
 func TestTableDrainMissesAReplica(t *testing.T) {
-	w := newLakeScene(t, 3)
+	w := newTable(t, 3)
 	w.c.Nodes[2].Crash()
 	w.c.RunFor(5 * time.Second)
 	w.deleteTopic()
-	w.c.awaitProblem(t, health.TableGap, "may lack the last records")
+	w.c.AwaitProblem(t, health.TableGap, "may lack the last records")
 }
 
 func TestTableDrainExpiresBeforeTheDeletion(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	counted := message.TopicLogs{Topic: w.table().Topic, Logs: []cluster.LogBounds{{}}, PausedUntil: w.table().Committed + 1000}
 	w.c.RunFor(2 * time.Second)
 	w.command(message.CmdDeleteTopics, must.JSON(message.DeleteTopics{Topics: []message.TopicName{{Name: "t"}},
 		Drained: []message.TopicLogs{counted}}))
-	w.c.awaitProblem(t, health.TableGap, "may lack the last records")
+	w.c.AwaitProblem(t, health.TableGap, "may lack the last records")
 }
 
 // TestTableAttachedToAnUnrelatedRestoredTopic: that topic has fewer and older records than the table.
 func TestTableAttachedToAnUnrelatedRestoredTopic(t *testing.T) {
-	w, created := lakeScene{newTieredCluster(t, 1)}, false
+	w, created := startCluster(t, 1), false
 	w.client.CreateTopicWith("t", 1, 1, nil, func() { created = true })
-	w.await("the topic", func() bool { return created })
+	w.Await("the topic", func() bool { return created })
 	w.put(0, "x")
-	w.takePoint()
+	w.TakePoint()
 	w.deleteTopic()
 	w.createTable(1, 1)
 	w.put(0, "a", "b")
 	w.deleteTopic()
-	w.restoreTopic("t", "t", time.Time{})
+	w.RestoreTopic("t", "t", time.Time{})
 	w.attach(w.table().ID())
 	w.expectRows("0a 0x 1b")
 }
@@ -294,7 +295,7 @@ func TestDeletionGapOutlastsALateVersion(t *testing.T) {
 	w := deleteDuringACommit(t, 8*time.Second)
 	w.c.RunFor(10 * time.Second)
 	w.expectGaps(2, 0)
-	w.restartAll()
+	w.RestartAll()
 	w.expectRows("0a 1b")
 	w.expectGaps(2, 0)
 }
@@ -312,8 +313,8 @@ func TestDeletionGapOutlastsAnAttach(t *testing.T) {
 }
 
 // deleteDuringACommit deletes a topic with the records "a b c", while a slow metadata file adds the row of "b".
-func deleteDuringACommit(t *testing.T, putTime time.Duration) lakeScene {
-	w := newLakeScene(t, 1)
+func deleteDuringACommit(t *testing.T, putTime time.Duration) fixture {
+	w := newTable(t, 1)
 	w.put(0, "a")
 	w.expectRows("0a")
 	writing := false
@@ -325,7 +326,7 @@ func deleteDuringACommit(t *testing.T, putTime time.Duration) lakeScene {
 		return putTime
 	}
 	w.put(0, "b")
-	w.await("the metadata file", func() bool { return writing })
+	w.Await("the metadata file", func() bool { return writing })
 	w.put(0, "c")
 	w.deleteTopic()
 	return w
@@ -333,7 +334,7 @@ func deleteDuringACommit(t *testing.T, putTime time.Duration) lakeScene {
 
 // TestDeletionGapOutlastsALateCommit: the former coordinator has not yet heard of the deletion.
 func TestDeletionGapOutlastsALateCommit(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
 	w.put(0, "a")
 	late := *w.table()
@@ -344,7 +345,7 @@ func TestDeletionGapOutlastsALateCommit(t *testing.T) {
 }
 
 func TestDeletionGapOutlastsARestore(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.put(0, "a")
 	w.expectRows("0a")
 	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
@@ -352,54 +353,54 @@ func TestDeletionGapOutlastsARestore(t *testing.T) {
 	w.deleteTopic()
 	w.c.RunFor(time.Second)
 	w.c.Objects.Before = nil
-	w.takePoint()
+	w.TakePoint()
 	next := w.successor(1)
-	next.boot()
+	next.Boot()
 	next.expectRows("0a")
 	next.expectGaps(1, 0)
 }
 
 // TestTableDrainWithoutPartitionZero: the deletion ends before the regular checks confirm the outage.
 func TestTableDrainWithoutPartitionZero(t *testing.T) {
-	w := lakeScene{newTieredCluster(t, 3)}
+	w := startCluster(t, 3)
 	w.createTable(3, 1, config.TableInterval+"=3600000")
 	w.put(0, "a")
 	w.expectRows("0a")
 	w.put(1, "b")
-	id := w.newest().Topics["t"].Partitions[0].Replicas[0]
+	id := w.Newest().Topics["t"].Partitions[0].Replicas[0]
 	w.c.Nodes[id-1].Crash()
 	other := w.c.Nodes[int(id)%3]
-	w.await("the node offline", func() bool { return !other.Handle.Node.View.Online(id) })
-	w.ask(func() string { return KafkaAddr(other.ID) },
+	w.Await("the node offline", func() bool { return !other.Handle.Node.View.Online(id) })
+	w.Ask(func() string { return actortest.KafkaAddr(other.ID) },
 		&kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{"t"}, TimeoutMillis: 6000},
-		func(kmsg.Response) bool { return w.newest().Topics["t"] == nil })
+		func(kmsg.Response) bool { return w.Newest().Topics["t"] == nil })
 	w.expectRows("0a 0b")
 }
 
 func TestSweepAdvisesRepairOfAnOlderSnapshot(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putKeys("a")
 	w.putKeys("b")
-	w.loseObjects(w.filesOf("list.avro")[1])
-	w.awaitRemedy(health.SweepBlocked, remedy.RepairTable)
+	w.LoseObjects(w.filesOf("list.avro")[1])
+	w.AwaitRemedy(health.SweepBlocked, remedy.RepairTable)
 	w.expectTask(w.repairTable(), 0, 0)
-	w.c.awaitProblem(t, health.SweepBlocked, "")
+	w.c.AwaitProblem(t, health.SweepBlocked, "")
 }
 
 // TestDeletionBeforeTheFirstCommit: no table is left to have a gap.
 func TestDeletionBeforeTheFirstCommit(t *testing.T) {
-	w := lakeScene{newTieredCluster(t, 1)}
+	w := startCluster(t, 1)
 	created := false
 	warned := false
-	w.c.OnWarning = func(_ *Node, text string) {
+	w.c.OnWarning = func(_ *actortest.Node, text string) {
 		warned = warned || strings.Contains(text, "before its table's first commit")
 	}
 	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
 	w.client.CreateTopicWith("t", 1, 1, map[string]string{config.TableEnable: "true"}, func() { created = true })
-	w.await("the topic", func() bool { return created })
+	w.Await("the topic", func() bool { return created })
 	w.put(0, "a")
 	w.deleteTopic()
-	w.await("the table's removal", func() bool { return w.table() == nil })
+	w.Await("the table's removal", func() bool { return w.table() == nil })
 	if !warned {
 		t.Fatal("no warning")
 	}

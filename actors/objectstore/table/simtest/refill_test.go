@@ -1,10 +1,11 @@
-package actortest
+package simtest
 
 import (
 	"strings"
 	"testing"
 	"time"
 
+	"chronik/actors/actortest"
 	"chronik/actors/cluster"
 	"chronik/actors/objectstore"
 	"chronik/protocol/batch"
@@ -24,8 +25,8 @@ func TestTableSecondRefillPassIsBounded(t *testing.T) {
 		"timeout, unchecked files": {true, true, 150},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var w lakeScene
-			atLevel(cluster.Level5, func() { w = newLakeScene(t, 1) })
+			var w fixture
+			actortest.AtLevel(cluster.Level5, func() { w = newTable(t, 1) })
 			putFiles := func(value string, shift kafka.Timestamp) {
 				for i := range files / 2 {
 					records, rows := make([]batch.Record, perFile), w.table().Rows
@@ -33,12 +34,12 @@ func TestTableSecondRefillPassIsBounded(t *testing.T) {
 						records[j] = batch.Record{Offset: kafka.Offset(j), Value: []byte(value), Timestamp: shift + kafka.Timestamp(i*perFile+j)}
 					}
 					w.putBatch(0, records)
-					w.await("the rows", func() bool { return w.table().Rows == rows+perFile })
+					w.Await("the rows", func() bool { return w.table().Rows == rows+perFile })
 				}
 			}
 			putFiles("a", 1)
 			w.putAt(1, "b")
-			w.await("the row", func() bool { return w.table().Rows%perFile == 1 })
+			w.Await("the row", func() bool { return w.table().Rows%perFile == 1 })
 			w.putKeys("c")
 			gone := w.filesOf("parquet") // all but the last are merged
 			w.restartAtLevel6()
@@ -46,14 +47,14 @@ func TestTableSecondRefillPassIsBounded(t *testing.T) {
 			putFiles("x", 1e6)
 			if test.twin {
 				w.putAt(1, "y")
-				w.await("the row", func() bool { return w.table().Rows%perFile == 3 })
+				w.Await("the row", func() bool { return w.table().Rows%perFile == 3 })
 			}
 			w.c.RunFor(time.Minute) // for the merge
 			rows := w.table().Rows
-			w.loseObjects(append(w.filesOf("avro"), gone...)...)
+			w.LoseObjects(append(w.filesOf("avro"), gone...)...)
 
 			reads, down := 0, test.timeout
-			w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+			w.c.Objects.Before = func(_ *actortest.Node, _ string, op objectstore.Operation, key string) error {
 				if op == objectstore.OpGet && strings.HasSuffix(key, ".parquet") && w.table().Progress.Rewrites.Refilled > 0 {
 					if down {
 						return objectstore.ErrUnavailable

@@ -1,4 +1,4 @@
-package actortest
+package simtest
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
@@ -16,9 +17,9 @@ import (
 )
 
 // registerField registers a record with the field "a".
-func (w lakeScene) registerField(subject, typ string) int32 {
+func (w fixture) registerField(subject, typ string) int32 {
 	w.t.Helper()
-	s, err := w.askRegistry(w.c.Nodes[0], "POST", "/subjects/"+subject+"/versions",
+	s, err := w.AskRegistry(w.c.Nodes[0], "POST", "/subjects/"+subject+"/versions",
 		`{"type":"record","name":"R","fields":[{"name":"a","type":`+typ+`}]}`)
 	if err != nil {
 		w.t.Fatal(err)
@@ -27,11 +28,11 @@ func (w lakeScene) registerField(subject, typ string) int32 {
 }
 
 // rowOf produces a value to partition 0, and returns its row.
-func (w lakeScene) rowOf(value []byte) (last datafiletest.Row) {
+func (w fixture) rowOf(value []byte) (last datafiletest.Row) {
 	w.t.Helper()
 	before := w.table().Rows
 	w.put(0, string(value))
-	w.await("the row", func() bool { return w.table().Rows > before })
+	w.Await("the row", func() bool { return w.table().Rows > before })
 	for _, row := range w.rows() {
 		if row.Offset >= last.Offset {
 			last = row
@@ -41,15 +42,15 @@ func (w lakeScene) rowOf(value []byte) (last datafiletest.Row) {
 }
 
 func TestTableOfMostlyBadRows(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	id := w.registerField("t-value", `{"type":"int","logicalType":"date"}`)
 	write := func(n int, payload string, want bool) {
 		t.Helper()
 		for range n {
-			w.put(0, string(framed(id, payload)))
+			w.put(0, string(actortest.Framed(id, payload)))
 		}
 		w.c.RunFor(3 * time.Second)
-		w.expectCondition(health.TableBadRows, want)
+		w.ExpectCondition(health.TableBadRows, want)
 	}
 	const good, bad = "\x02", "\xfe\xff\xff\xff\x0f"
 	write(30, good, false)
@@ -58,7 +59,7 @@ func TestTableOfMostlyBadRows(t *testing.T) {
 	if r := w.table().Progress.Quality.Reasons; len(r) != 1 || r[0].Rows != 26 || !strings.HasPrefix(r[0].Text, "column a: ") {
 		t.Errorf("%+v", r)
 	}
-	if problem := w.c.reportedProblems(health.TableBadRows); strings.Contains(problem, "column a") {
+	if problem := w.c.ReportedProblems(health.TableBadRows); strings.Contains(problem, "column a") {
 		t.Errorf("the condition shows a column to users without Read: %s", problem)
 	}
 	write(25, good, false)
@@ -66,30 +67,30 @@ func TestTableOfMostlyBadRows(t *testing.T) {
 	for _, skew := range []time.Duration{0, 25 * time.Hour} {
 		w.c.Nodes[0].Crash()
 		w.c.Nodes[0].Skew = skew
-		w.boot()
+		w.Boot()
 		w.c.RunFor(20 * time.Second)
-		w.expectCondition(health.TableBadRows, skew == 0)
+		w.ExpectCondition(health.TableBadRows, skew == 0)
 	}
 }
 
 func TestTableDecodesByConfig(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	id := w.registerField("t-eu-value", `"string"`)
-	if row := w.rowOf(framed(id, "\x04AB")); row.SchemaID != 0 || len(row.Value) != 8 {
+	if row := w.rowOf(actortest.Framed(id, "\x04AB")); row.SchemaID != 0 || len(row.Value) != 8 {
 		t.Errorf("a number: %+v", row)
 	}
 	if q := w.table().Progress.Quality; q.Bad != 0 || len(q.Reasons) != 1 || !strings.HasPrefix(q.Reasons[0].Text, "not decoded") {
 		t.Errorf("%+v", q)
 	}
 	w.registerField("t-R", `"string"`)
-	if row := w.rowOf(framed(id, "\x04AB")); row.SchemaID != id || row.Value != nil {
+	if row := w.rowOf(actortest.Framed(id, "\x04AB")); row.SchemaID != id || row.Value != nil {
 		t.Errorf("a record: %+v", row)
 	}
-	w.setConfigs("t", config.TableFormat+"=latest")
+	w.SetConfigs("t", config.TableFormat+"=latest")
 	w.put(0, "\x02x")
-	w.c.awaitProblem(t, health.TableStalled, `subject "t-value" has no schema`)
-	w.setConfigs("t", config.TableSubject+"=t-R")
-	w.await("the waiting row", func() bool { return w.table().Rows == 3 })
+	w.c.AwaitProblem(t, health.TableStalled, `subject "t-value" has no schema`)
+	w.SetConfigs("t", config.TableSubject+"=t-R")
+	w.Await("the waiting row", func() bool { return w.table().Rows == 3 })
 	if row := w.rowOf([]byte("\x02y")); fmt.Sprint(row.Leaves["a"]) != "[y]" || w.table().Progress.BadRows != 0 {
 		t.Errorf("without an id: %+v", row)
 	}
@@ -97,9 +98,9 @@ func TestTableDecodesByConfig(t *testing.T) {
 
 // TestTableColumnsAreUpgraded: neither this release nor the feature level changes a table's columns, but the config does.
 func TestTableColumnsAreUpgraded(t *testing.T) {
-	var w lakeScene
-	atLevel(cluster.Level5, func() { w = newLakeScene(t, 1) })
-	value := framed(w.registerField("t-value", `{"type":"long","connect.name":"io.debezium.time.Timestamp"}`), "\x02")
+	var w fixture
+	actortest.AtLevel(cluster.Level5, func() { w = newTable(t, 1) })
+	value := actortest.Framed(w.registerField("t-value", `{"type":"long","connect.name":"io.debezium.time.Timestamp"}`), "\x02")
 	expect := func(want string) {
 		t.Helper()
 		l := w.rowOf(value).Leaves
@@ -112,27 +113,27 @@ func TestTableColumnsAreUpgraded(t *testing.T) {
 		t.Errorf("level 5 has stored %+v", q)
 	}
 	w.c.Nodes[0].Crash()
-	w.boot()
-	w.awaitWritable()
+	w.Boot()
+	w.AwaitWritable()
 	w.command(message.CmdUpdateFeatures, must.JSON(message.UpdateFeatures{Features: []message.UpdateFeature{
 		{Name: cluster.ChronikVersion, Level: int16(cluster.Level6), Type: 1}}}))
-	w.await("the raise", func() bool { return w.newest().AtLeast(cluster.Level6) })
+	w.Await("the raise", func() bool { return w.Newest().AtLeast(cluster.Level6) })
 	expect("[1] [] [] {false  [] 0 [] 0}")
 	for _, upgrade := range []string{"=true", "=false"} {
-		w.setConfigs("t", config.TableUpgrade+upgrade)
+		w.SetConfigs("t", config.TableUpgrade+upgrade)
 		expect("[1] [1000] [R] {true kafka_diverged [a continues in a_2] 1 [] 0}")
 	}
 }
 
 // TestTableGetsColumnsFromAllNodes: a round takes only one node's new columns.
 func TestTableGetsColumnsFromAllNodes(t *testing.T) {
-	w := lakeScene{newTieredCluster(t, 3)}
+	w := startCluster(t, 3)
 	w.createTable(3, 3)
-	w.setConfigs("t", config.TableEnable+"=false")
+	w.SetConfigs("t", config.TableEnable+"=false")
 	for i, typ := range []string{`"int"`, `"string"`, `"boolean"`} {
-		w.put(int32(i), string(framed(w.registerField(fmt.Sprint("t-R", i), typ), "\x00")))
+		w.put(int32(i), string(actortest.Framed(w.registerField(fmt.Sprint("t-R", i), typ), "\x00")))
 	}
-	w.setConfigs("t", config.TableEnable+"=true")
+	w.SetConfigs("t", config.TableEnable+"=true")
 	w.expectRows("0 0 0")
 	if p := w.table().Progress; p.Columns.SplitCount != 2 || p.BadRows != 0 {
 		t.Errorf("%+v", p)

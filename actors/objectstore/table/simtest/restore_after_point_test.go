@@ -1,4 +1,4 @@
-package actortest
+package simtest
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -16,32 +17,32 @@ import (
 )
 
 // acceptLaterRows follows the advice for rows that were left in the old prefix.
-func (w lakeScene) acceptLaterRows(where string) {
+func (w fixture) acceptLaterRows(where string) {
 	w.t.Helper()
-	w.c.awaitProblem(w.t, health.RestoreNeedsSource, where)
-	w.awaitIndependence()
-	w.restartAll()
-	w.c.awaitProblem(w.t, health.RestoreNeedsSource, where)
+	w.c.AwaitProblem(w.t, health.RestoreNeedsSource, where)
+	w.AwaitIndependence()
+	w.RestartAll()
+	w.c.AwaitProblem(w.t, health.RestoreNeedsSource, where)
 	w.c.Nodes[0].Settings.RestoreFrom = ""
-	w.restartAll()
+	w.RestartAll()
 	w.c.RunFor(5 * time.Second)
-	w.expectCondition(health.RestoreNeedsSource, false)
+	w.ExpectCondition(health.RestoreNeedsSource, false)
 }
 
 func TestTableStartedAfterThePoint(t *testing.T) {
-	w, created := lakeScene{newTieredCluster(t, 1)}, false
+	w, created := startCluster(t, 1), false
 	w.client.CreateTopicWith("t", 1, 1, nil, func() { created = true })
-	w.await("the topic", func() bool { return created })
-	w.takePoint()
-	w.setConfigs("t", config.TableEnable+"=true", config.TableInterval+"=500")
+	w.Await("the topic", func() bool { return created })
+	w.TakePoint()
+	w.SetConfigs("t", config.TableEnable+"=true", config.TableInterval+"=500")
 	w.put(0, "a")
 	w.expectRows("0a")
 	next := w.successor(1)
-	next.boot()
+	next.Boot()
 	next.acceptLaterRows(w.table().Root())
 
 	w.deleteTopic()
-	w.restoreTopic("t", "t", time.Time{})
+	w.RestoreTopic("t", "t", time.Time{})
 	w.put(0, "b")
 	w.expectRows("0a 0b")
 }
@@ -49,16 +50,16 @@ func TestTableStartedAfterThePoint(t *testing.T) {
 // TestKeptTableOutlivesOldConfigs: neither a look at the records nor the point's retention takes the table's rows.
 func TestKeptTableOutlivesOldConfigs(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
-	w.setConfigs("t", config.TableRetention+"=30000")
-	w.takePoint()
-	w.setConfigs("t", config.TableRetention+"=-1")
+	w.SetConfigs("t", config.TableRetention+"=30000")
+	w.TakePoint()
+	w.SetConfigs("t", config.TableRetention+"=-1")
 	w.deleteTopic()
-	task := w.runBackupTask(message.BackupRequest{Op: message.BackupRestoreTopic, Topic: "t", As: "peek",
+	task := w.RunBackupTask(message.BackupRequest{Op: message.BackupRestoreTopic, Topic: "t", As: "peek",
 		Configs: map[string]string{config.TableEnable: "false"}})
-	if task.Error != "" || !w.newest().Stranded(w.table()) {
+	if task.Error != "" || !w.Newest().Stranded(w.table()) {
 		t.Fatalf("%+v; %+v", task, w.table())
 	}
-	w.restoreTopic("t", "t", time.Time{})
+	w.RestoreTopic("t", "t", time.Time{})
 	w.c.RunFor(time.Minute)
 	w.expectRows("0a 1b")
 }
@@ -66,28 +67,28 @@ func TestKeptTableOutlivesOldConfigs(t *testing.T) {
 // TestTableDroppedAfterAnOldPoint: the point has not kept its files, so the restored topic starts a new one.
 func TestTableDroppedAfterAnOldPoint(t *testing.T) {
 	w := newTableWithHistory(t, cluster.Level5)
-	w.takePoint()
+	w.TakePoint()
 	w.deleteTopic()
 	w.drop()
-	w.await("the drop", func() bool { return len(w.newest().Tables) == 0 })
-	w.restartAll()
+	w.Await("the drop", func() bool { return len(w.Newest().Tables) == 0 })
+	w.RestartAll()
 	w.c.RunFor(5 * time.Second)
 	w.command(message.CmdUpdateFeatures, must.JSON(message.UpdateFeatures{Features: []message.UpdateFeature{
 		{Name: cluster.ChronikVersion, Level: int16(cluster.Level6), Type: 1}}}))
-	w.await("the upgrade", func() bool { return w.newest().AtLeast(cluster.Level6) })
-	w.restoreTopic("t", "t", time.Time{})
+	w.Await("the upgrade", func() bool { return w.Newest().AtLeast(cluster.Level6) })
+	w.RestoreTopic("t", "t", time.Time{})
 	w.expectRows("1b")
 }
 
 func TestRestoredTableReportsUndoneErasure(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putKeys("ab")
 	w.expectRows("0a 1b")
-	w.takePoint()
-	runTableTask(w.c, w.client, admincall.EraseRows, tableTaskFor(w.c, w.table(), "key-b"))
+	w.TakePoint()
+	actortest.RunTableTask(w.c, w.client, admincall.EraseRows, actortest.TableTaskFor(w.c, w.table(), "key-b"))
 	next := w.successor(1)
-	next.boot()
-	next.c.awaitProblem(t, health.TableGap, "erase them again")
+	next.Boot()
+	next.c.AwaitProblem(t, health.TableGap, "erase them again")
 }
 
 // TestElectionsAfterThePoint: the table was behind at the point, and gets each record once.
@@ -97,25 +98,25 @@ func TestElectionsAfterThePoint(t *testing.T) {
 			w := newTableWithHistory(t, cluster.MaxLevel)
 			w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
 			if electedBefore {
-				w.restartAll()
+				w.RestartAll()
 			}
 			w.put(0, "c")
-			w.takePoint()
+			w.TakePoint()
 			if electedBefore {
-				w.restartAll()
+				w.RestartAll()
 			}
 			w.put(0, "d")
-			w.restartAll()
+			w.RestartAll()
 			w.put(0, "e")
 			w.c.Objects.Before = nil
 			w.expectRows("0a 1b 2c 3d 4e")
 			next := w.successor(1)
-			next.boot()
+			next.Boot()
 			next.put(0, "x")
 			next.expectRows("0a 1b 2c 3d 3x 4e")
 			next.expectGaps(0, 2)
 			w.deleteTopic()
-			w.restoreTopic("t", "t", time.Time{})
+			w.RestoreTopic("t", "t", time.Time{})
 			w.put(0, "x")
 			w.expectRows("0a 1b 2c 3d 3x 4e")
 		})
@@ -125,10 +126,10 @@ func TestElectionsAfterThePoint(t *testing.T) {
 func TestCopiedTableOutlivesItsRetention(t *testing.T) {
 	for retention, lifted := range map[string]string{"30000": "30000", "86400000": ""} {
 		w := newTableWithHistory(t, cluster.MaxLevel)
-		w.setConfigs("t", config.TableRetention+"="+retention)
-		w.takePoint()
+		w.SetConfigs("t", config.TableRetention+"="+retention)
+		w.TakePoint()
 		w.c.RunFor(time.Minute)
-		task := w.runBackupTask(message.BackupRequest{Op: message.BackupRestoreTopic, Topic: "t", As: "restored"})
+		task := w.RunBackupTask(message.BackupRequest{Op: message.BackupRestoreTopic, Topic: "t", As: "restored"})
 		if task.Error != "" || task.Lifted[config.TableRetention] != lifted {
 			t.Fatalf("%+v", task)
 		}
@@ -146,22 +147,22 @@ func TestRestoreGoesOnWithoutATable(t *testing.T) {
 				w.drop()
 				w.expectRows("1b")
 			}
-			w.setConfigs("t", config.TableEnable+"=false")
-			w.takePoint()
+			w.SetConfigs("t", config.TableEnable+"=false")
+			w.TakePoint()
 			if why != "level 5" {
 				level = cluster.Level6
 				w.drop()
 				w.awaitDeletion(w.files()...)
 			}
-			atLevel(level, func() {
+			actortest.AtLevel(level, func() {
 				next := w.successor(1)
-				next.boot()
-				next.c.awaitProblem(t, health.TableGap, "not restored")
+				next.Boot()
+				next.c.AwaitProblem(t, health.TableGap, "not restored")
 				next.acceptLaterRows(w.table().Root())
-				next.takePoint()
-				next.setConfigs("t", config.TableEnable+"=true")
+				next.TakePoint()
+				next.SetConfigs("t", config.TableEnable+"=true")
 				next.expectRows("1b")
-				next.expectCondition(health.TableGap, true)
+				next.ExpectCondition(health.TableGap, true)
 			})
 		})
 	}
@@ -170,41 +171,41 @@ func TestRestoreGoesOnWithoutATable(t *testing.T) {
 // TestRestoreContinuesARefill: the rows are only in files that no version names.
 func TestRestoreContinuesARefill(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
-	w.loseObjects(w.filesOf("avro")...)
+	w.LoseObjects(w.filesOf("avro")...)
 	w.failWrites(".parquet")
 	w.repairTable()
-	if task := w.runBackupTask(message.BackupRequest{Op: message.BackupCreate}); !strings.Contains(task.Error, "its repair") {
+	if task := w.RunBackupTask(message.BackupRequest{Op: message.BackupCreate}); !strings.Contains(task.Error, "its repair") {
 		t.Errorf("the point is not partial: %+v", task)
 	}
 	w.c.Nodes[0].Crash()
 	w.c.Objects.Before = nil
 	next := w.successor(1)
 	next.c.Nodes[0].Settings.RestorePartial = true
-	next.boot()
+	next.Boot()
 	next.expectRows("0a 1b")
 }
 
 // TestRollbackAfterALevel5Point: the old table has another record at the point's last offset.
 func TestRollbackAfterALevel5Point(t *testing.T) {
 	w := newTableWithHistory(t, cluster.Level5)
-	w.trim("t", 2)
+	w.Trim("t", 2)
 	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
 	w.c.RunFor(time.Second)
-	var back lakeScene
-	atLevel(cluster.Level5, func() {
-		back = lakeScene{w.clone()}
-		w.restartAll()
+	var back fixture
+	actortest.AtLevel(cluster.Level5, func() {
+		back = w.clone()
+		w.RestartAll()
 		w.put(0, "c")
-		w.takePoint()
+		w.TakePoint()
 		w.c.Nodes[0].Crash()
 		w.c.Objects.Before = nil
 		back.c.Nodes[0].Skew = w.c.Now
-		back.boot()
+		back.Boot()
 		back.put(0, "x", "y")
-		back.alterFence(message.FenceTakeOver)
+		back.AlterFence(message.FenceTakeOver)
 		back.expectRows("0a 1b 2x 3y")
 	})
 	next := back.successor(1)
-	next.boot()
+	next.Boot()
 	next.expectRows("0a 1b 2c 2x 3y")
 }

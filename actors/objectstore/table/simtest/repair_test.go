@@ -1,4 +1,4 @@
-package actortest
+package simtest
 
 import (
 	"errors"
@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -36,20 +37,20 @@ func TestTableRepairKeepsRows(t *testing.T) {
 		"all but those":  {[]string{"metadata.json", "list.avro"}, false, 10},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newLakeScene(t, 1)
+			w := newTable(t, 1)
 			w.keepOldFiles()
 			for _, letter := range "abcdefghij" {
 				w.putKeys(string(letter))
 			}
-			w.await("the merge", func() bool { return w.table().Files == 1 })
+			w.Await("the merge", func() bool { return w.table().Files == 1 })
 			w.expectTask(w.erase("key-b"), 1, 0)
 			w.putKeys("k")
-			w.trim("t", 11)
+			w.Trim("t", 11)
 			for _, ext := range c.exts {
 				if keys := w.filesOf(ext); c.newest {
-					flipStoredBit(t, w.c.Objects.At(ObjectStoreURL), keys[0], 100)
+					actortest.FlipStoredBit(t, w.c.Objects.At(actortest.ObjectStoreURL), keys[0], 100)
 				} else {
-					w.loseObjects(keys...)
+					w.LoseObjects(keys...)
 				}
 			}
 			w.put(0, "l")
@@ -66,61 +67,61 @@ func TestTableRepairKeepsRows(t *testing.T) {
 }
 
 func TestTableRepairBringsBackNoRemovedRows(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putKeys("a")
 	w.c.RunFor(time.Minute)
 	w.putKeys("bcde")
-	w.setConfigs("t", config.TableRetention+"=40000")
-	w.await("retention", func() bool { return w.table().Rows == 4 })
-	w.setConfigs("t", config.TableRetention+"=-1")
-	req := tableTaskFor(w.c, w.table())
+	w.SetConfigs("t", config.TableRetention+"=40000")
+	w.Await("retention", func() bool { return w.table().Rows == 4 })
+	w.SetConfigs("t", config.TableRetention+"=-1")
+	req := actortest.TableTaskFor(w.c, w.table())
 	req.BeforeMs = w.rows()[1].Timestamp
-	w.expectTask(runTableTask(w.c, w.client, admincall.EraseRows, req), 1, 0)
+	w.expectTask(actortest.RunTableTask(w.c, w.client, admincall.EraseRows, req), 1, 0)
 	w.expectTask(w.erase("key-d"), 1, 0)
-	w.loseObjects(append(w.filesOf("avro"), w.filesOf("parquet")...)...)
+	w.LoseObjects(append(w.filesOf("avro"), w.filesOf("parquet")...)...)
 	w.expectTask(w.repairTable(), 2, 2)
 	w.expectRows("2c 4e")
 }
 
-func (w lakeScene) repairAllowingErased() admincall.TableTask {
+func (w fixture) repairAllowingErased() admincall.TableTask {
 	w.t.Helper()
 	w.expectTaskError(w.repairTable(), "--allow-erased")
-	req := tableTaskFor(w.c, w.table())
+	req := actortest.TableTaskFor(w.c, w.table())
 	req.AllowErased = true
-	return runTableTask(w.c, w.client, admincall.RepairTable, req)
+	return actortest.RunTableTask(w.c, w.client, admincall.RepairTable, req)
 }
 
 func TestTableRepairWithoutSidecar(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putKeys("abc")
 	w.expectTask(w.erase("key-b"), 1, 0)
 	w.c.RunFor(10 * time.Second)
 	w.putKeys("d")
-	w.loseObjects(append(w.filesOf("sidecar"), w.filesOf("parquet")[0])...)
+	w.LoseObjects(append(w.filesOf("sidecar"), w.filesOf("parquet")[0])...)
 	w.expectTask(w.repairTable(), 1, 1) // no erased row was that late
 	w.expectRows("0a 2c 3d")
 
 	// The erased row makes up for the trimmed one in the count.
-	w.trim("t", 1)
-	w.loseObjects(w.filesOf("parquet")...)
+	w.Trim("t", 1)
+	w.LoseObjects(w.filesOf("parquet")...)
 	got := w.repairAllowingErased()
 	w.expectTask(got, 3, 3)
 	if !got.Inexact {
 		t.Error("a loss looks like a full repair")
 	}
 	w.expectRows("1b 2c 3d")
-	w.c.awaitProblem(t, health.TableGap, "may be incomplete")
+	w.c.AwaitProblem(t, health.TableGap, "may be incomplete")
 }
 
 // stallRefill loses the oldest data file, whose records then lack a schema.
-func (w lakeScene) stallRefill() {
-	w.loseObjects(slices.Min(w.filesOf("parquet")))
-	w.setConfigs("t", config.TableFormat+"=latest")
+func (w fixture) stallRefill() {
+	w.LoseObjects(slices.Min(w.filesOf("parquet")))
+	w.SetConfigs("t", config.TableFormat+"=latest")
 	w.expectTaskError(w.repairTable(), "has no schema")
 }
 
 func TestTableRefillTimesOut(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putKeys("a")
 	w.putKeys("bc")
 	withKey := w.filesOf("parquet")[0]
@@ -128,12 +129,12 @@ func TestTableRefillTimesOut(t *testing.T) {
 	w.expectTaskError(w.erase("key-b"), "stalled repair")
 	w.expectRows("2c")
 	w.c.RunFor(time.Hour)
-	w.c.awaitProblem(t, health.TableGap, "repair the table again")
+	w.c.AwaitProblem(t, health.TableGap, "repair the table again")
 	w.expectGaps(1, 0)
-	w.await("the sweep", func() bool { return !slices.Contains(w.files(), withKey) })
+	w.Await("the sweep", func() bool { return !slices.Contains(w.files(), withKey) })
 	w.expectTask(w.erase("key-b"), 0, 0)
 
-	w.setConfigs("t", config.TableFormat+"=auto")
+	w.SetConfigs("t", config.TableFormat+"=auto")
 	w.expectTask(w.repairAllowingErased(), 1, 1)
 	w.expectRows("0a 2c")
 	if p := w.table().Progress; p.Missed != 0 || p.Gap != "" {
@@ -142,14 +143,14 @@ func TestTableRefillTimesOut(t *testing.T) {
 }
 
 func TestTableRefillCommitsCopiesTogether(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	for _, letter := range "abc" {
 		w.putKeys(string(letter))
 	}
-	w.trim("t", 3)
-	w.loseObjects(w.filesOf("avro")...)
+	w.Trim("t", 3)
+	w.LoseObjects(w.filesOf("avro")...)
 	version, failed := w.table().Version, w.c.Now+5*time.Second
-	w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+	w.c.Objects.Before = func(_ *actortest.Node, _ string, op objectstore.Operation, key string) error {
 		if op == objectstore.OpPut && strings.HasSuffix(key, ".avro") && w.table().Version > version && w.c.Now < failed {
 			return errors.New("refused")
 		}
@@ -162,26 +163,26 @@ func TestTableRefillCommitsCopiesTogether(t *testing.T) {
 	}
 }
 
-func (w lakeScene) restartAtLevel6() {
+func (w fixture) restartAtLevel6() {
 	w.c.Nodes[0].Crash()
-	w.boot()
-	w.awaitWritable()
+	w.Boot()
+	w.AwaitWritable()
 	w.command(message.CmdUpdateFeatures, must.JSON(message.UpdateFeatures{Features: []message.UpdateFeature{
 		{Name: cluster.ChronikVersion, Level: int16(cluster.Level6), Type: 1}}}))
 }
 
 func TestTableRefillAcrossColumnUpgrade(t *testing.T) {
-	var w lakeScene
-	atLevel(cluster.Level5, func() { w = newLakeScene(t, 1) })
-	value := framed(w.registerField("t-value", `{"type":"long","connect.name":"io.debezium.time.Timestamp"}`), "\x02")
+	var w fixture
+	actortest.AtLevel(cluster.Level5, func() { w = newTable(t, 1) })
+	value := actortest.Framed(w.registerField("t-value", `{"type":"long","connect.name":"io.debezium.time.Timestamp"}`), "\x02")
 	w.rowOf(value)
 	w.rowOf(value)
 	w.restartAtLevel6()
-	w.loseObjects(append(w.filesOf("avro"), w.filesOf("parquet")[0])...)
+	w.LoseObjects(append(w.filesOf("avro"), w.filesOf("parquet")[0])...)
 	w.failWrites(".parquet")
 	w.expectTaskError(w.repairTable(), "unavailable")
-	w.setConfigs("t", config.TableUpgrade+"=true")
-	w.await("the upgrade", func() bool { return w.table().Progress.Columns.Upgraded })
+	w.SetConfigs("t", config.TableUpgrade+"=true")
+	w.Await("the upgrade", func() bool { return w.table().Progress.Columns.Upgraded })
 	w.c.Objects.Before = nil
 	w.expectRows("0 1")
 	for _, row := range w.rows() { // the first was copied, and the second decoded again
@@ -195,62 +196,62 @@ func TestTableRefillAcrossColumnUpgrade(t *testing.T) {
 }
 
 func TestTableRepairKeepsOldRowsThatNeverExpired(t *testing.T) {
-	w := newLakeScene(t, 1, config.TableRetention+"=40000")
+	w := newTable(t, 1, config.TableRetention+"=40000")
 	w.keepOldFiles()
 	w.put(0, "a")
 	w.c.RunFor(2 * time.Minute)
 	w.putRecord(0, batch.Record{Value: []byte("b"), Timestamp: -1})
 	w.expectRows("1b")
-	w.setConfigs("t", config.TableRetention+"=-1")
+	w.SetConfigs("t", config.TableRetention+"=-1")
 	w.putRecord(0, batch.Record{Value: []byte("c"), Timestamp: 1})
 	w.expectRows("1b 2c")
-	w.loseObjects(w.filesOf("parquet")[0])
+	w.LoseObjects(w.filesOf("parquet")[0])
 	w.expectTask(w.repairTable(), 1, 1)
-	w.loseObjects(w.filesOf("avro")...)
+	w.LoseObjects(w.filesOf("avro")...)
 	w.expectTask(w.repairTable(), 2, 2)
 	w.expectRows("1b 2c")
 }
 
 func TestTableRefillHoldsRetention(t *testing.T) {
-	w := lakeScene{newRetainingCluster(t)}
+	w := newRetainingCluster(t)
 	w.createTable(1, 1)
 	w.put(0, "a")
 	w.expectRows("0a")
-	w.loseObjects(w.filesOf("parquet")...)
+	w.LoseObjects(w.filesOf("parquet")...)
 	w.failWrites(".parquet")
 	w.expectTaskError(w.repairTable(), "unavailable")
-	w.setConfigs("t", "retention.bytes=0")
+	w.SetConfigs("t", "retention.bytes=0")
 	w.c.RunFor(time.Minute)
 	w.c.Objects.Before = nil
 	w.expectRows("0a")
-	w.await("retention", func() bool { return w.logStart() == 1 })
+	w.Await("retention", func() bool { return w.logStart() == 1 })
 }
 
 func TestTableRepairSaysWhatIsGone(t *testing.T) {
-	w := newLakeScene(t, 3)
+	w := newTable(t, 3)
 	w.putKeys("abc")
 	w.putKeys("d")
-	w.trim("t", 1)
-	flipStoredBit(t, w.c.Objects.At(ObjectStoreURL), w.filesOf("parquet")[1], 40)
+	w.Trim("t", 1)
+	actortest.FlipStoredBit(t, w.c.Objects.At(actortest.ObjectStoreURL), w.filesOf("parquet")[1], 40)
 	w.expectTask(w.repairTable(), 3, 2)
 	w.expectRows("1b 2c 3d")
 	w.expectGaps(1, 0)
 }
 
 func TestTableRepairTakesNoOutageForALoss(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putKeys("a")
 	version := w.table().Version
 	for _, ext := range []string{".parquet", ".avro", ".json"} {
-		w.c.Objects.Before = func(_ *Node, _ string, _ objectstore.Operation, key string) error {
+		w.c.Objects.Before = func(_ *actortest.Node, _ string, _ objectstore.Operation, key string) error {
 			if strings.HasPrefix(key, cluster.TablesDir) && strings.HasSuffix(key, ext) {
 				return objectstore.ErrUnavailable
 			}
 			return nil
 		}
-		req := tableTaskFor(w.c, w.table())
+		req := actortest.TableTaskFor(w.c, w.table())
 		req.DryRun = true
-		w.expectTaskError(runTableTask(w.c, w.client, admincall.RepairTable, req), "unavailable")
+		w.expectTaskError(actortest.RunTableTask(w.c, w.client, admincall.RepairTable, req), "unavailable")
 	}
 	w.c.Objects.Before = nil
 	w.expectTask(w.repairTable(), 0, 0)
@@ -261,35 +262,35 @@ func TestTableRepairTakesNoOutageForALoss(t *testing.T) {
 
 // TestTableRefillOutlastsItsClient: until it ends, the files of the lost manifests are the only copy.
 func TestTableRefillOutlastsItsClient(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putKeys("ab")
-	w.trim("t", 2)
+	w.Trim("t", 2)
 	only := w.filesOf("parquet")[0]
-	w.loseObjects(w.filesOf("avro")...)
-	w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+	w.LoseObjects(w.filesOf("avro")...)
+	w.c.Objects.Before = func(_ *actortest.Node, _ string, op objectstore.Operation, key string) error {
 		if key == only && op != objectstore.OpDelete {
 			return objectstore.ErrUnavailable
 		}
 		return nil
 	}
 	w.expectTaskError(w.repairTable(), "unavailable")
-	w.expectCondition(health.TableStalled, true)
+	w.ExpectCondition(health.TableStalled, true)
 	w.put(0, "c")
 	w.expectRows("2c")
 	w.c.Objects.Before = nil
-	w.restartAll()
+	w.RestartAll()
 	w.expectRows("0a 1b 2c")
 }
 
 // TestTableRepairWithRepeatedOffsets: rows of a former topic neither hide the lost rows nor outrank them.
 func TestTableRepairWithRepeatedOffsets(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putKeys("abc")
 	w.repeatOffsets()
 	w.putKeys("d")
-	w.loseObjects(w.filesOf("parquet")[0])
+	w.LoseObjects(w.filesOf("parquet")[0])
 	w.expectTask(w.repairTable(), 1, 1)
-	w.loseObjects(w.filesOf("avro")...)
+	w.LoseObjects(w.filesOf("avro")...)
 	w.expectTask(w.repairTable(), 4, 4)
 	w.expectRows("0a 0d 1b 2c")
 	for _, row := range w.rows() {
@@ -300,20 +301,20 @@ func TestTableRepairWithRepeatedOffsets(t *testing.T) {
 }
 
 func TestTableRepairNeedsTheColumns(t *testing.T) {
-	w := newLakeScene(t, 1)
-	s, err := w.askRegistry(w.c.Nodes[0], "POST", "/subjects/t-value/versions",
+	w := newTable(t, 1)
+	s, err := w.AskRegistry(w.c.Nodes[0], "POST", "/subjects/t-value/versions",
 		`{"type":"record","name":"R","fields":[{"name":"n","type":"int"}]}`)
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.put(0, string(framed(s.ID, "\x02")))
+	w.put(0, string(actortest.Framed(s.ID, "\x02")))
 	w.expectRows("0")
-	w.loseObjects(w.filesOf("metadata.json")...)
-	putBack := w.loseObjects(w.filesOf("avro")...)
+	w.LoseObjects(w.filesOf("metadata.json")...)
+	putBack := w.LoseObjects(w.filesOf("avro")...)
 	w.expectTaskError(w.repairTable(), "copy one back")
 	putBack()
 	w.expectTask(w.repairTable(), 0, 0)
-	w.loseObjects(w.filesOf("parquet")...)
+	w.LoseObjects(w.filesOf("parquet")...)
 	w.expectTask(w.repairTable(), 1, 1)
 	if row := w.rows()[0]; row.Leaves["n"][0].Int32() != 1 {
 		t.Errorf("%+v", row)
@@ -321,70 +322,70 @@ func TestTableRepairNeedsTheColumns(t *testing.T) {
 }
 
 func TestTableRepairWithRepeatedOffsetsAndTimes(t *testing.T) {
-	w := newLakeScene(t, 1)
-	w.putRecord(0, batch.Record{Value: []byte("a"), Timestamp: kafka.Timestamp(Epoch.UnixMilli())})
+	w := newTable(t, 1)
+	w.putRecord(0, batch.Record{Value: []byte("a"), Timestamp: kafka.Timestamp(actortest.Epoch.UnixMilli())})
 	w.expectRows("0a")
 	w.repeatOffsets()
-	w.setConfigs("t", config.TableEnable+"=true")
-	w.putRecord(0, batch.Record{Value: []byte("b"), Timestamp: kafka.Timestamp(Epoch.UnixMilli())})
+	w.SetConfigs("t", config.TableEnable+"=true")
+	w.putRecord(0, batch.Record{Value: []byte("b"), Timestamp: kafka.Timestamp(actortest.Epoch.UnixMilli())})
 	w.expectRows("0a 0b")
-	w.loseObjects(w.filesOf("avro")...)
+	w.LoseObjects(w.filesOf("avro")...)
 	w.expectTask(w.repairTable(), 2, 2)
 	w.expectRows("0a 0b")
 }
 
 func TestTableRepairSkipsUncommittedRows(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putKeys("a")
 	w.repeatOffsets()
 	w.putKeys("ab")
 	w.failWrites(".avro")
 	w.put(0, "c")
-	w.await("an uncommitted file", func() bool { return len(w.filesOf("parquet")) > 2 })
-	w.setConfigs("t", config.TableEnable+"=false")
+	w.Await("an uncommitted file", func() bool { return len(w.filesOf("parquet")) > 2 })
+	w.SetConfigs("t", config.TableEnable+"=false")
 	w.c.RunFor(time.Second)
 	w.keepOldFiles()
 	w.expectTask(w.erase("key-a"), 2, 0) // commits that file's version without it
-	w.loseObjects(w.filesOf("avro")...)
+	w.LoseObjects(w.filesOf("avro")...)
 	w.expectTask(w.repairTable(), 1, 1)
-	w.setConfigs("t", config.TableEnable+"=true")
+	w.SetConfigs("t", config.TableEnable+"=true")
 	w.expectRows("1b 2c")
 }
 
 func TestTableRefillTimesOutAcrossRestarts(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putKeys("a")
 	w.stallRefill()
 	w.c.RunFor(45 * time.Minute)
 	if w.table().Progress.Rewrites.Refill == nil {
 		t.Fatal("the refill has ended early")
 	}
-	w.restartAll()
+	w.RestartAll()
 	w.c.RunFor(15 * time.Minute)
-	w.c.awaitProblem(t, health.TableGap, "repair the table again")
+	w.c.AwaitProblem(t, health.TableGap, "repair the table again")
 }
 
 // TestTableRefillAfterASecondLoss: a timeout would release the only copies of the rows, so doctor asks for a repair.
 func TestTableRefillAfterASecondLoss(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putKeys("ab")
 	w.expectTask(w.erase("key-b"), 1, 0)
 	w.c.RunFor(10 * time.Second)
 	w.stallRefill()
-	w.loseObjects(w.filesOf("sidecar")...)
-	w.restartAll()
-	w.setConfigs("t", config.TableFormat+"=auto")
-	w.awaitRemedy(health.TableStalled, remedy.RepairTable)
+	w.LoseObjects(w.filesOf("sidecar")...)
+	w.RestartAll()
+	w.SetConfigs("t", config.TableFormat+"=auto")
+	w.AwaitRemedy(health.TableStalled, remedy.RepairTable)
 	w.expectTask(w.repairTable(), 1, 1)
 	w.expectRows("0a")
 }
 
 func TestTableRefillKeepsTheOrderOfRows(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putKeys("ab")
 	w.repeatOffsets()
 	w.putKeys("b")
-	w.loseObjects(append(w.filesOf("avro"), w.filesOf("parquet")[0])...)
+	w.LoseObjects(append(w.filesOf("avro"), w.filesOf("parquet")[0])...)
 	w.expectTask(w.repairTable(), 3, 3)
 	var got []string
 	for _, row := range w.rows() {
@@ -397,16 +398,16 @@ func TestTableRefillKeepsTheOrderOfRows(t *testing.T) {
 }
 
 func TestTableRepairOfAnUncommittedVersion(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putKeys("a")
 	next := w.table().Dir() + strings.Replace(w.table().Metadata, fmt.Sprint(w.table().Version), fmt.Sprint(w.table().Version+1), 1)
 	w.store(map[string][]byte{next: []byte("{")})
 	w.put(0, "b")
-	w.c.awaitProblem(t, health.TableStalled, "incomplete")
+	w.c.AwaitProblem(t, health.TableStalled, "incomplete")
 	if got := fmt.Sprint(w.c.Nodes[0].Handle.Node.Health.Conditions.Of(health.TableStalled)); !strings.Contains(got, "move "+path.Base(next)) {
 		t.Fatal(got)
 	}
-	w.loseObjects(next)
+	w.LoseObjects(next)
 	w.expectRows("0a 1b")
 }
 
@@ -419,8 +420,8 @@ func TestTableRefillAmongErasedTimes(t *testing.T) {
 				if erasure == "in a table from level 5" {
 					level = cluster.Level5
 				}
-				var w lakeScene
-				atLevel(level, func() { w = newLakeScene(t, 1) })
+				var w fixture
+				actortest.AtLevel(level, func() { w = newTable(t, 1) })
 				w.keepOldFiles()
 				w.putAt(1, "a")
 				w.putAt(9, "b")
@@ -430,16 +431,16 @@ func TestTableRefillAmongErasedTimes(t *testing.T) {
 					w.expectTask(w.eraseBefore(10), 2, 0)
 				}
 				w.repeatOffsets()
-				w.await("the rewind", func() bool { return w.table().Progress.Diverged > 0 })
+				w.Await("the rewind", func() bool { return w.table().Progress.Diverged > 0 })
 				if erasure == "after the attach" {
 					w.expectTask(w.eraseBefore(10), 2, 0)
 				}
 				w.putAt(5, "xyz")
 				w.expectRows("0x 1y 2z")
 				if lost == "avro" {
-					w.trim("t", 3) // the data files are the only copy
+					w.Trim("t", 3) // the data files are the only copy
 				}
-				w.loseObjects(w.filesOf(lost)...)
+				w.LoseObjects(w.filesOf(lost)...)
 				w.expectTask(w.repairTable(), 3, 3)
 				w.expectRows("0x 1y 2z")
 			})
@@ -464,13 +465,13 @@ func TestTableRefillAmongOtherRows(t *testing.T) {
 			if test.released {
 				level = cluster.Level5
 			}
-			var w lakeScene
-			atLevel(level, func() { w = newLakeScene(t, 1) })
+			var w fixture
+			actortest.AtLevel(level, func() { w = newTable(t, 1) })
 			putFile := func(first, second kafka.Timestamp, letters string) {
-				w.setConfigs("t", config.TableEnable+"=false")
+				w.SetConfigs("t", config.TableEnable+"=false")
 				w.putAt(first, letters[:1])
 				w.putAt(second, letters[1:])
-				w.setConfigs("t", config.TableEnable+"=true")
+				w.SetConfigs("t", config.TableEnable+"=true")
 			}
 			putFile(1, 9, "ab")
 			w.expectRows("0a 1b")
@@ -482,7 +483,7 @@ func TestTableRefillAmongOtherRows(t *testing.T) {
 			if test.lost == "parquet" {
 				lost = lost[:1]
 			}
-			w.loseObjects(lost...)
+			w.LoseObjects(lost...)
 			if got := w.repairTable(); got.Error != "" || got.Rows == 0 || got.Refilled != got.Rows {
 				t.Fatalf("%+v", got)
 			}

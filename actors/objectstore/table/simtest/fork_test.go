@@ -1,4 +1,4 @@
-package actortest
+package simtest
 
 import (
 	"strings"
@@ -11,17 +11,17 @@ import (
 
 // forkTable returns a table with the rows "0a 1b", and the files of a rival history that is one version ahead. Two
 // copies of a cluster leave these if both commit before one of them learns that it is fenced.
-func forkTable(t *testing.T) (w lakeScene, rival map[string][]byte) {
-	history := func(values ...string) lakeScene {
-		w := newLakeScene(t, 1)
+func forkTable(t *testing.T) (w fixture, rival map[string][]byte) {
+	history := func(values ...string) fixture {
+		w := newTable(t, 1)
 		w.put(0, "a")
 		w.expectRows("0a")
 		for range values { // so that the files get other names
-			w.restartAll()
+			w.RestartAll()
 		}
 		for i, value := range values {
 			w.put(0, value)
-			w.await("the row", func() bool { return w.table().Rows == int64(2+i) })
+			w.Await("the row", func() bool { return w.table().Rows == int64(2+i) })
 		}
 		return w
 	}
@@ -51,6 +51,6 @@ func TestTableAdoptsNoRivalVersionThatLacksFiles(t *testing.T) {
 	}
 	w.store(rival)
 	w.put(0, "x")
-	w.c.awaitProblem(t, health.TableStalled, "incomplete")
+	w.c.AwaitProblem(t, health.TableStalled, "incomplete")
 	w.expectRows("0a 1b")
 }

@@ -1,4 +1,4 @@
-package actortest
+package simtest
 
 import (
 	"maps"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"chronik/actors"
+	"chronik/actors/actortest"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
 	"chronik/actors/node/health"
@@ -20,7 +21,7 @@ import (
 )
 
 // deleteObjects deletes the objects of the cluster's prefix, except the tables if keepTables is set.
-func (w lakeScene) deleteObjects(keepTables bool) {
+func (w fixture) deleteObjects(keepTables bool) {
 	err := objectstore.Walk(w.t.Context(), w.bucket(), "", func(o objectstore.Object) error {
 		if keepTables && strings.HasPrefix(o.Key, cluster.TablesDir) {
 			return nil
@@ -32,22 +33,22 @@ func (w lakeScene) deleteObjects(keepTables bool) {
 	}
 }
 
-func (w lakeScene) keepOnlyTables() { w.deleteObjects(true) }
-func (w lakeScene) emptyPrefix()    { w.deleteObjects(false) }
+func (w fixture) keepOnlyTables() { w.deleteObjects(true) }
+func (w fixture) emptyPrefix()    { w.deleteObjects(false) }
 
 // TestRestoreRefusesTablesOfDrill: the drill's rows would take the place of those that the point has.
 func TestRestoreRefusesTablesOfDrill(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
-	w.takePoint()
+	w.TakePoint()
 	drill := w.successor(1)
-	drill.boot()
+	drill.Boot()
 	drill.put(0, "x")
 	drill.expectRows("0a 1b 2x")
 	drill.keepOnlyTables()
 	w.successor(1).expectPrefixRefused()
 }
 
-func (w lakeScene) expectPrefixRefused() {
+func (w fixture) expectPrefixRefused() {
 	var refusal error
 	n := w.c.Nodes[0]
 	n.Boot = func(e *env.Env, _ *actors.Runtime) error {
@@ -61,7 +62,7 @@ func (w lakeScene) expectPrefixRefused() {
 }
 
 // objects returns everything in the cluster's prefix.
-func (w lakeScene) objects() map[string][]byte {
+func (w fixture) objects() map[string][]byte {
 	all := map[string][]byte{}
 	err := objectstore.Walk(w.t.Context(), w.bucket(), "", func(o objectstore.Object) (err error) {
 		all[o.Key], err = w.bucket().Get(w.t.Context(), o.Key, o.Size)
@@ -74,14 +75,14 @@ func (w lakeScene) objects() map[string][]byte {
 }
 
 // replicate copies the cluster's prefix, and returns the copy's URL.
-func (w lakeScene) replicate() string {
+func (w fixture) replicate() string {
 	replica := w.successor(1)
 	replica.store(w.objects())
 	return replica.prefix()
 }
 
 // successorAt prepares a node with the prefix url that restores the newest point of source.
-func (w lakeScene) successorAt(url, source string) lakeScene {
+func (w fixture) successorAt(url, source string) fixture {
 	next := w.successor(1)
 	next.c.UseObjectStore(w.c.Objects, url)
 	next.c.Nodes[0].Settings.RestoreFrom = source
@@ -89,7 +90,7 @@ func (w lakeScene) successorAt(url, source string) lakeScene {
 }
 
 // replicaSuccessor copies the cluster's prefix, lets lose delete from it, and prepares to restore the copy into it.
-func (w lakeScene) replicaSuccessor(lose func()) lakeScene {
+func (w fixture) replicaSuccessor(lose func()) fixture {
 	replica := w.replicate()
 	lose()
 	return w.successorAt(w.prefix(), replica)
@@ -99,9 +100,9 @@ func (w lakeScene) replicaSuccessor(lose func()) lakeScene {
 // A second restore must not continue what the first has added to them.
 func TestRestoreBesideOriginalTables(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
-	w.takePoint()
+	w.TakePoint()
 	next := w.replicaSuccessor(w.keepOnlyTables)
-	next.boot()
+	next.Boot()
 	next.put(0, "x")
 	next.expectRows("0a 1b 2x")
 	next.keepOnlyTables()
@@ -113,9 +114,9 @@ func TestRestoreBesideOriginalTables(t *testing.T) {
 // TestRestoreIntoEmptiedOriginalPrefix: the table keeps its location, but needs new manifests all the same.
 func TestRestoreIntoEmptiedOriginalPrefix(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
-	w.takePoint()
+	w.TakePoint()
 	next := w.replicaSuccessor(w.emptyPrefix)
-	next.boot()
+	next.Boot()
 	next.put(0, "x")
 	next.expectRows("0a 1b 2x")
 }
@@ -125,12 +126,12 @@ func TestRestoreBesideLaterVersions(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.putKeys("k")
 	w.expectRows("0a 1b 2k")
-	w.takePoint()
+	w.TakePoint()
 	w.erase("key-k")
 	w.put(0, "c")
 	w.expectRows("0a 1b 3c")
 	next := w.replicaSuccessor(w.keepOnlyTables)
-	next.boot()
+	next.Boot()
 	next.put(0, "x")
 	next.expectRows("0a 1b 2k 3x")
 }
@@ -138,7 +139,7 @@ func TestRestoreBesideLaterVersions(t *testing.T) {
 // TestRestoreKeepsVersionsThatSourceLacks: the copy in the new prefix is more recent than the old prefix.
 func TestRestoreKeepsVersionsThatSourceLacks(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
-	w.takePoint()
+	w.TakePoint()
 	replica := w.replicate()
 	before := w.contents("")
 	w.put(0, "c")
@@ -147,14 +148,14 @@ func TestRestoreKeepsVersionsThatSourceLacks(t *testing.T) {
 
 	next := w.successorAt(w.prefix()+"-third", replica)
 	next.store(later)
-	next.boot()
+	next.Boot()
 	next.put(0, "x")
 	next.expectRows("0a 1b 2x")
 	maps.DeleteFunc(later, func(key string, _ []byte) bool { return before[key] != nil })
 	next.expectKept(later)
 	next.drop()
 	next.expectKept(later)
-	if rows, err := TableRows(next.bucket(), w.table()); len(rows) != 3 {
+	if rows, err := actortest.TableRows(next.bucket(), w.table()); len(rows) != 3 {
 		t.Errorf("the copy has %d rows, want 3: %v", len(rows), err)
 	}
 }
@@ -162,33 +163,33 @@ func TestRestoreKeepsVersionsThatSourceLacks(t *testing.T) {
 // TestRestoreFromLaggingReplicaBelowLevel6: such a point continues from the newest version, as in release 0.4.0.
 func TestRestoreFromLaggingReplicaBelowLevel6(t *testing.T) {
 	w := newTableWithHistory(t, cluster.Level5)
-	w.takePoint()
+	w.TakePoint()
 	next := w.replicaSuccessor(func() {
 		w.put(0, "c")
 		w.expectRows("0a 1b 2c")
 		w.keepOnlyTables()
 	})
-	next.boot()
+	next.Boot()
 	next.expectRows("0a 1b 2c")
 }
 
 // TestFailBackBelowLevel6: the original prefix has old versions that the second cluster has swept.
 func TestFailBackBelowLevel6(t *testing.T) {
 	w := newTableWithHistory(t, cluster.Level5)
-	w.takePoint()
-	atLevel(cluster.Level5, func() {
+	w.TakePoint()
+	actortest.AtLevel(cluster.Level5, func() {
 		second := w.successor(1)
 		second.store(w.contents(""))
-		second.boot()
+		second.Boot()
 		second.put(0, "x")
 		second.expectRows("0a 1b 2x")
-		second.awaitIndependence()
+		second.AwaitIndependence()
 		second.c.RunFor(2 * time.Minute)
-		second.takePoint()
+		second.TakePoint()
 		w.keepOnlyTables()
 		back := second.successorAt(w.prefix(), second.prefix())
 		back.store(second.contents(""))
-		back.boot()
+		back.Boot()
 		back.expectRows("0a 1b 2x")
 	})
 }
@@ -196,15 +197,15 @@ func TestFailBackBelowLevel6(t *testing.T) {
 // TestFailBackRefusesRowsThatSourceLacks: the original, below level 6, got a row that the second cluster never had.
 func TestFailBackRefusesRowsThatSourceLacks(t *testing.T) {
 	w := newTableWithHistory(t, cluster.Level5)
-	w.takePoint()
+	w.TakePoint()
 	replica := w.replicate()
 	w.put(0, "c")
 	w.expectRows("0a 1b 2c")
 	second := w.successorAt(w.prefix()+"-second", replica)
-	second.boot()
+	second.Boot()
 	second.expectRows("0a 1b")
-	second.awaitIndependence()
-	second.takePoint()
+	second.AwaitIndependence()
+	second.TakePoint()
 	w.keepOnlyTables()
 	back := second.successorAt(w.prefix(), second.prefix())
 	back.expectPrefixRefused()
@@ -215,13 +216,13 @@ func TestCopiedLeftoversKeepNoErasedRows(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.putKeys("k")
 	w.expectRows("0a 1b 2k")
-	w.takePoint()
+	w.TakePoint()
 	next := w.restored(false)
 	next.expectRows("0a 1b 2k")
-	next.awaitIndependence()
+	next.AwaitIndependence()
 	files := next.filesWith(".parquet")
 	next.store(w.contents(""))
-	next.awaitRemedy(health.SweepBlocked, remedy.DropTable)
+	next.AwaitRemedy(health.SweepBlocked, remedy.DropTable)
 	next.erase("key-k")
 	next.awaitDeletion(files[len(files)-1])
 }
@@ -229,10 +230,10 @@ func TestCopiedLeftoversKeepNoErasedRows(t *testing.T) {
 // TestRestoreOfImportedTable: the table's versions have had two clusters' signatures.
 func TestRestoreOfImportedTable(t *testing.T) {
 	first := newTableWithHistory(t, cluster.MaxLevel)
-	first.takePoint()
+	first.TakePoint()
 	other := first.restored(false)
 	other.expectRows("0a 1b")
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.put(0, "x")
 	w.expectRows("0x")
 	for key, data := range other.contents("") {
@@ -240,7 +241,7 @@ func TestRestoreOfImportedTable(t *testing.T) {
 	}
 	w.drop()
 	w.expectRows("0a 0x 1b")
-	w.takePoint()
+	w.TakePoint()
 	w.put(0, "y")
 	w.expectRows("0a 0x 1b 1y")
 	w.restored(false).expectRows("0a 0x 1b 1y")
@@ -248,41 +249,41 @@ func TestRestoreOfImportedTable(t *testing.T) {
 
 // TestAdoptionInOriginalPrefix: the table was started after the point, and its unused files come with it.
 func TestAdoptionInOriginalPrefix(t *testing.T) {
-	w, created := lakeScene{newTieredCluster(t, 1)}, false
+	w, created := startCluster(t, 1), false
 	w.client.CreateTopicWith("t", 1, 1, nil, func() { created = true })
-	w.await("the topic", func() bool { return created })
-	w.takePoint()
+	w.Await("the topic", func() bool { return created })
+	w.TakePoint()
 	w.keepOldFiles()
-	w.setConfigs("t", config.TableEnable+"=true", config.TableInterval+"=500", config.TableSnapshots+"=1000")
+	w.SetConfigs("t", config.TableEnable+"=true", config.TableInterval+"=500", config.TableSnapshots+"=1000")
 	w.put(0, "a")
 	w.expectRows("0a")
 	w.put(0, "b")
 	w.expectRows("0a 1b")
 	next := w.replicaSuccessor(w.keepOnlyTables)
 	w.c.Objects.Before = nil
-	next.boot()
-	next.setConfigs("t", config.TableEnable+"=true", config.TableInterval+"=500")
+	next.Boot()
+	next.SetConfigs("t", config.TableEnable+"=true", config.TableInterval+"=500")
 	next.put(0, "x")
 	next.expectRows("0a 0x 1b")
 	next.c.RunFor(2 * time.Minute)
-	next.expectCondition(health.SweepBlocked, false)
+	next.ExpectCondition(health.SweepBlocked, false)
 }
 
 // copyLate stores another cluster's files in the prefix, and checks that those of later versions are reported and kept.
-func (w lakeScene) copyLate(files map[string][]byte) {
+func (w fixture) copyLate(files map[string][]byte) {
 	w.t.Helper()
 	w.store(files)
 	maps.DeleteFunc(files, func(key string, _ []byte) bool {
 		version, _, _ := iceberg.ParseName(path.Base(key))
 		return strings.HasPrefix(key, w.table().Dir()) && version < w.table().Progress.SignedFrom
 	})
-	w.restartAll()
+	w.RestartAll()
 	w.expectKept(files)
 }
 
-func (w lakeScene) expectKept(files map[string][]byte) {
+func (w fixture) expectKept(files map[string][]byte) {
 	w.t.Helper()
-	w.awaitRemedy(health.SweepBlocked, remedy.DropTable)
+	w.AwaitRemedy(health.SweepBlocked, remedy.DropTable)
 	w.c.RunFor(5 * time.Minute)
 	kept := w.files()
 	for key := range files {

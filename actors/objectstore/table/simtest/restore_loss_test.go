@@ -1,4 +1,4 @@
-package actortest
+package simtest
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest"
 	"chronik/actors/cluster"
 	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
@@ -16,31 +17,31 @@ import (
 
 // mergeAfterPoint returns a table with ten rows in one file, of which a restore point has "0a 1b" in two others.
 // The point's topic has no records.
-func mergeAfterPoint(t *testing.T) (w lakeScene, pinned []string, merged string) {
+func mergeAfterPoint(t *testing.T) (w fixture, pinned []string, merged string) {
 	w = newTableWithHistory(t, cluster.MaxLevel)
-	w.trim("t", 2)
-	w.takePoint()
+	w.Trim("t", 2)
+	w.TakePoint()
 	pinned = w.filesWith(".parquet")
 	for i, value := range "cdefghij" {
 		w.put(0, string(value))
-		w.await("the row", func() bool { return w.table().Rows == int64(i+3) })
+		w.Await("the row", func() bool { return w.table().Rows == int64(i+3) })
 	}
-	w.await("the merge", func() bool { return w.table().Files == 1 })
+	w.Await("the merge", func() bool { return w.table().Files == 1 })
 	return w, pinned, slices.Max(w.filesWith(".parquet"))
 }
 
-func (w lakeScene) spoil(key string, corrupt bool) {
+func (w fixture) spoil(key string, corrupt bool) {
 	if corrupt {
-		flipStoredBit(w.t, w.bucket(), key, 20)
+		actortest.FlipStoredBit(w.t, w.bucket(), key, 20)
 	} else {
-		w.loseObjects(key)
+		w.LoseObjects(key)
 	}
 }
 
-func (w lakeScene) restored(partial bool) lakeScene {
+func (w fixture) restored(partial bool) fixture {
 	next := w.successor(1)
 	next.c.Nodes[0].Settings.RestorePartial = partial
-	next.boot()
+	next.Boot()
 	return next
 }
 
@@ -53,7 +54,7 @@ func TestRestoreFallsBackToIntactPoint(t *testing.T) {
 				w.spoil(merged, corrupt)
 				next := w.restored(partial)
 				next.expectRows("0a 1b")
-				next.c.awaitProblem(t, health.RestoreNeedsSource, w.table().Metadata)
+				next.c.AwaitProblem(t, health.RestoreNeedsSource, w.table().Metadata)
 			})
 		}
 	}
@@ -68,7 +69,7 @@ func TestPartialRestoreBringsUnnamedFiles(t *testing.T) {
 			w.spoil(pinned[0], corrupt)
 			broken, _ := w.bucket().Get(t.Context(), merged, 1<<20)
 			next := w.restored(true)
-			next.c.awaitProblem(t, health.TableFilesMissing, path.Base(merged))
+			next.c.AwaitProblem(t, health.TableFilesMissing, path.Base(merged))
 			copied := false
 			for _, data := range next.contents(".parquet") {
 				copied = copied || slices.Equal(data, broken)
@@ -88,16 +89,16 @@ func TestPartialRestoreBringsUnnamedFiles(t *testing.T) {
 // TestBrokenPointKeepsItsOtherRows: the later version is whole, but has given up the rows.
 func TestBrokenPointKeepsItsOtherRows(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
-	w.trim("t", 2)
-	w.takePoint()
+	w.Trim("t", 2)
+	w.TakePoint()
 	lost := w.filesWith(".parquet")[0]
-	w.setConfigs("t", config.TableRetention+"=1000")
-	w.await("retention", func() bool { return w.table().Rows == 0 })
-	w.loseObjects(lost)
+	w.SetConfigs("t", config.TableRetention+"=1000")
+	w.Await("retention", func() bool { return w.table().Rows == 0 })
+	w.LoseObjects(lost)
 	next := w.restored(false)
-	next.c.awaitProblem(t, health.TableStalled, path.Base(lost))
+	next.c.AwaitProblem(t, health.TableStalled, path.Base(lost))
 	next.c.Nodes[0].Settings.RestorePartial = true
-	next.restartAll()
+	next.RestartAll()
 	next.followRepairAdvice()
 	next.expectRows("1b")
 }
@@ -106,8 +107,8 @@ func TestBrokenPointKeepsItsOtherRows(t *testing.T) {
 func TestRestorePrefersRepairedVersion(t *testing.T) {
 	for _, partial := range []bool{false, true} {
 		w := newTableWithHistory(t, cluster.MaxLevel)
-		w.takePoint()
-		w.loseObjects(w.filesWith(".parquet")[0])
+		w.TakePoint()
+		w.LoseObjects(w.filesWith(".parquet")[0])
 		w.followRepairAdvice()
 		w.put(0, "c")
 		w.expectRows("1b 2c")
@@ -118,21 +119,21 @@ func TestRestorePrefersRepairedVersion(t *testing.T) {
 // TestRestoredTopicReportsItsGap: the gap is dated by the restore, however old the kept table's last commit is.
 func TestRestoredTopicReportsItsGap(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
-	w.takePoint()
-	w.restartAll()
+	w.TakePoint()
+	w.RestartAll()
 	w.put(0, "c")
 	w.expectRows("0a 1b 2c")
 	w.deleteTopic()
 	w.c.Nodes[0].Skew += 48 * time.Hour
-	w.restartAll()
-	w.restoreTopic("t", "t", time.Time{})
-	w.c.awaitProblem(t, health.TableGap, "offsets occur again")
+	w.RestartAll()
+	w.RestoreTopic("t", "t", time.Time{})
+	w.c.AwaitProblem(t, health.TableGap, "offsets occur again")
 }
 
 // TestRestoreNamesALaterGeneration: the dropped generation has a usable version from after the point.
 func TestRestoreNamesALaterGeneration(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
-	w.takePoint()
+	w.TakePoint()
 	w.put(0, "c")
 	w.expectRows("0a 1b 2c")
 	w.keepOldFiles()
@@ -141,19 +142,19 @@ func TestRestoreNamesALaterGeneration(t *testing.T) {
 	w.expectRows("1b 2c 3d")
 	next := w.restored(false)
 	next.expectRows("0a 1b 2c")
-	next.c.awaitProblem(t, health.RestoreNeedsSource, w.table().Dir())
+	next.c.AwaitProblem(t, health.RestoreNeedsSource, w.table().Dir())
 }
 
 // TestUnrecordedDeletionGapIsDatedByTheRestore: the outage that causes the gap also keeps it from being recorded.
 func TestUnrecordedDeletionGapIsDatedByTheRestore(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
-	w.takePoint()
+	w.TakePoint()
 	w.c.Nodes[0].Skew += 48 * time.Hour
 	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut, objectstore.OpList)
-	w.restartAll()
+	w.RestartAll()
 	w.put(0, "c")
 	w.deleteTopic()
-	w.restoreTopic("t", "t", time.Time{})
+	w.RestoreTopic("t", "t", time.Time{})
 	w.c.Objects.Before = nil
-	w.c.awaitProblem(t, health.TableGap, "was deleted")
+	w.c.AwaitProblem(t, health.TableGap, "was deleted")
 }

@@ -1,4 +1,4 @@
-package actortest
+package simtest
 
 import (
 	"bytes"
@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -15,63 +16,38 @@ import (
 	"chronik/actors/objectstore"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
-	"chronik/protocol/iceberg/datafile"
 	"chronik/protocol/kafka"
 	"chronik/protocol/must"
 )
 
-// tableTaskFor returns the request for a repair, or for erasing some keys.
-func tableTaskFor(c *Cluster, t *cluster.Table, keys ...string) admincall.TableTaskRequest {
-	req := admincall.TableTaskRequest{Topic: t.Name, ID: t.ID().String(), Generation: t.Generation, Task: 1 + c.Rand.Int64N(1<<62)}
-	req.TextKeys = len(keys) > 0
-	for _, key := range keys {
-		digest := datafile.DigestKey([]byte(key))
-		req.Digests = append(req.Digests, digest[:]...)
-	}
-	return req
-}
-
-// runTableTask repeats a request until its task has finished, or gives up with an Error.
-func runTableTask(c *Cluster, client *Client, call *admincall.TableTaskCall, req admincall.TableTaskRequest) admincall.TableTask {
-	for end := c.Now + 3*time.Minute; ; c.RunFor(300 * time.Millisecond) {
-		status, err := AwaitCall(client, call, req)
-		if status.Finished {
-			return status
-		}
-		if c.Now > end || c.Violation != nil {
-			return admincall.TableTask{Error: fmt.Sprintf("unfinished: %+v, %v, %v", status, err, c.Violation)}
-		}
-	}
-}
-
 // putKeys commits a file with a record for each letter, whose key is "key-" and the letter.
-func (w lakeScene) putKeys(letters string) {
+func (w fixture) putKeys(letters string) {
 	w.t.Helper()
 	rows := w.table().Rows + int64(len(letters))
-	w.setConfigs("t", config.TableEnable+"=false")
+	w.SetConfigs("t", config.TableEnable+"=false")
 	for _, letter := range strings.Split(letters, "") {
 		w.putRecord(0, batch.Record{Key: []byte("key-" + letter), Value: []byte(letter)})
 	}
-	w.setConfigs("t", config.TableEnable+"=true")
-	w.await("the rows", func() bool { return w.table().Rows == rows })
+	w.SetConfigs("t", config.TableEnable+"=true")
+	w.Await("the rows", func() bool { return w.table().Rows == rows })
 }
 
-func (w lakeScene) erase(keys ...string) admincall.TableTask {
-	return runTableTask(w.c, w.client, admincall.EraseRows, tableTaskFor(w.c, w.table(), keys...))
+func (w fixture) erase(keys ...string) admincall.TableTask {
+	return actortest.RunTableTask(w.c, w.client, admincall.EraseRows, actortest.TableTaskFor(w.c, w.table(), keys...))
 }
 
-func (w lakeScene) repairTable() admincall.TableTask {
-	return runTableTask(w.c, w.client, admincall.RepairTable, tableTaskFor(w.c, w.table()))
+func (w fixture) repairTable() admincall.TableTask {
+	return actortest.RunTableTask(w.c, w.client, admincall.RepairTable, actortest.TableTaskFor(w.c, w.table()))
 }
 
-func (w lakeScene) expectTask(got admincall.TableTask, rows, refilled int64) {
+func (w fixture) expectTask(got admincall.TableTask, rows, refilled int64) {
 	w.t.Helper()
 	if got.Error != "" || got.Rows != rows || got.Refilled != refilled {
 		w.t.Fatalf("got %+v, expected %d rows and %d refilled", got, rows, refilled)
 	}
 }
 
-func (w lakeScene) expectTaskError(got admincall.TableTask, text string) {
+func (w fixture) expectTaskError(got admincall.TableTask, text string) {
 	w.t.Helper()
 	if !strings.Contains(got.Error, text) {
 		w.t.Fatalf("got %+v, expected %q", got, text)
@@ -79,17 +55,17 @@ func (w lakeScene) expectTaskError(got admincall.TableTask, text string) {
 }
 
 // filesOf returns the files with an extension, newest first.
-func (w lakeScene) filesOf(ext string) []string {
+func (w fixture) filesOf(ext string) []string {
 	keys := slices.DeleteFunc(w.files(), func(key string) bool { return key[strings.Index(key, ".")+1:] != ext })
 	slices.Reverse(keys)
 	return keys
 }
 
 // keepOldFiles stands for the delete delay, or for a restore point.
-func (w lakeScene) keepOldFiles() { w.failTables(objectstore.ErrUnavailable, objectstore.OpDelete) }
+func (w fixture) keepOldFiles() { w.failTables(objectstore.ErrUnavailable, objectstore.OpDelete) }
 
-func (w lakeScene) failWrites(suffix string) {
-	w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+func (w fixture) failWrites(suffix string) {
+	w.c.Objects.Before = func(_ *actortest.Node, _ string, op objectstore.Operation, key string) error {
 		if op == objectstore.OpPut && strings.HasSuffix(key, suffix) {
 			return objectstore.ErrUnavailable
 		}
@@ -98,34 +74,34 @@ func (w lakeScene) failWrites(suffix string) {
 }
 
 // repeatOffsets attaches the table to a new topic.
-func (w lakeScene) repeatOffsets() {
+func (w fixture) repeatOffsets() {
 	w.deleteTopic()
 	w.createTable(1, 1, config.TableEnable+"=false")
-	w.command(message.CmdAttachTable, must.JSON(message.AttachTable{Table: w.table().ID(), Topic: w.newest().Topics["t"].StoredAs()}))
+	w.command(message.CmdAttachTable, must.JSON(message.AttachTable{Table: w.table().ID(), Topic: w.Newest().Topics["t"].StoredAs()}))
 }
 
 func TestTableEraseLeavesNoTrace(t *testing.T) {
-	w := newLakeScene(t, 3, config.TableInterval+"=3600000", config.DeletionProtection+"=true")
+	w := newTable(t, 3, config.TableInterval+"=3600000", config.DeletionProtection+"=true")
 	w.putKeys("bc")
 	without := w.filesOf("parquet")[0]
 	w.putKeys("abaa")
 	w.putRecord(0, batch.Record{Key: []byte("key-a")}) // not in the table yet
 	w.expectTaskError(w.erase("key-a"), config.DeletionProtection)
-	w.setConfigs("t", config.DeletionProtection+"=false")
+	w.SetConfigs("t", config.DeletionProtection+"=false")
 
-	req := tableTaskFor(w.c, w.table(), "key-a", "absent")
+	req := actortest.TableTaskFor(w.c, w.table(), "key-a", "absent")
 	req.DryRun = true
-	plan := runTableTask(w.c, w.client, admincall.EraseRows, req)
+	plan := actortest.RunTableTask(w.c, w.client, admincall.EraseRows, req)
 	w.expectTask(plan, 4, 0)
 	if !slices.Equal(plan.UnmatchedKeys, []int{1}) || w.table().Rows != 7 {
 		t.Fatalf("the dry run gave %+v, and left %d rows", plan, w.table().Rows)
 	}
 	req.DryRun = false
-	w.expectTask(runTableTask(w.c, w.client, admincall.EraseRows, req), 4, 0)
+	w.expectTask(actortest.RunTableTask(w.c, w.client, admincall.EraseRows, req), 4, 0)
 	w.expectRows("0b 1c 3b")
 	w.c.RunFor(10 * time.Second)
 	for _, key := range w.files() { // as the lowest key, it was a bound in footers and manifests
-		if data, err := w.c.Objects.At(ObjectStoreURL).Get(t.Context(), key, 1<<20); err != nil || bytes.Contains(data, []byte("key-a")) {
+		if data, err := w.c.Objects.At(actortest.ObjectStoreURL).Get(t.Context(), key, 1<<20); err != nil || bytes.Contains(data, []byte("key-a")) {
 			t.Errorf("%s has the key (%v)", key, err)
 		}
 	}
@@ -138,9 +114,9 @@ func TestTableEraseLeavesNoTrace(t *testing.T) {
 }
 
 func TestTableEraseInEveryState(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putKeys("abc")
-	w.setConfigs("t", config.TableEnable+"=false")
+	w.SetConfigs("t", config.TableEnable+"=false")
 	w.put(0, "d")
 	if got := w.erase("key-a"); got.Rows != 1 || got.Unread != 1 || got.Error != "" {
 		t.Fatalf("frozen: %+v", got)
@@ -153,10 +129,10 @@ func TestTableEraseInEveryState(t *testing.T) {
 }
 
 func TestTableEraseReportsLostFiles(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putKeys("ab")
 	w.putKeys("ac")
-	w.loseObjects(w.filesOf("parquet")[1])
+	w.LoseObjects(w.filesOf("parquet")[1])
 	w.expectTaskError(w.erase("key-a"), "table repair t")
 	w.expectTask(w.repairTable(), 2, 2)
 	w.expectRows("0a 1b 3c")
@@ -165,55 +141,55 @@ func TestTableEraseReportsLostFiles(t *testing.T) {
 }
 
 // putAt produces a record for each letter, all with one timestamp.
-func (w lakeScene) putAt(at kafka.Timestamp, letters string) {
+func (w fixture) putAt(at kafka.Timestamp, letters string) {
 	for letter := range strings.SplitSeq(letters, "") {
 		w.putRecord(0, batch.Record{Key: []byte("key-" + letter), Value: []byte(letter), Timestamp: at})
 	}
 }
 
-func (w lakeScene) eraseBefore(ms int64) admincall.TableTask {
-	req := tableTaskFor(w.c, w.table())
+func (w fixture) eraseBefore(ms int64) admincall.TableTask {
+	req := actortest.TableTaskFor(w.c, w.table())
 	req.BeforeMs = ms
-	return runTableTask(w.c, w.client, admincall.EraseRows, req)
+	return actortest.RunTableTask(w.c, w.client, admincall.EraseRows, req)
 }
 
 func TestTableEraseDropsNoNewRecords(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putAt(1, "a")
 	w.putAt(5, "bbb")
 	w.expectTask(w.eraseBefore(2), 1, 0)
 	w.expectTask(w.erase("key-b"), 3, 0)
 	w.repeatOffsets()
-	putBack := w.loseObjects(w.filesOf("sidecar")...)
+	putBack := w.LoseObjects(w.filesOf("sidecar")...)
 	w.putAt(1, "x")
 	w.putAt(5, "by") // only the first is a copy of an erased record
 	w.putAt(4, "b")
-	w.c.awaitProblem(t, health.TableStalled, "list of erased rows")
+	w.c.AwaitProblem(t, health.TableStalled, "list of erased rows")
 	putBack()
 	w.expectRows("0x 2y 3b")
-	w.loseObjects(w.filesOf("avro")...)
+	w.LoseObjects(w.filesOf("avro")...)
 	w.expectTask(w.repairTable(), 3, 3)
 	w.expectRows("0x 2y 3b")
 }
 
 // TestTableEraseOutlastsRereading: the table has had another topic, and so returns to the point's positions.
 func TestTableEraseOutlastsRereading(t *testing.T) {
-	w := newLakeScene(t, 1)
-	w.setConfigs("t", config.TableEnable+"=false")
+	w := newTable(t, 1)
+	w.SetConfigs("t", config.TableEnable+"=false")
 	w.putAt(1, "a")
 	w.putAt(5, "bc")
-	w.takePoint()
-	w.setConfigs("t", config.TableEnable+"=true")
+	w.TakePoint()
+	w.SetConfigs("t", config.TableEnable+"=true")
 	w.expectTask(w.eraseBefore(2), 1, 0)
 	w.expectTask(w.erase("key-b"), 1, 0)
 	w.repeatOffsets()
-	w.await("the rewind", func() bool { return w.table().Progress.Diverged > 0 })
+	w.Await("the rewind", func() bool { return w.table().Progress.Diverged > 0 })
 	w.deleteTopic()
-	w.restoreTopic("t", "t", time.Time{})
-	w.setConfigs("t", config.TableEnable+"=true")
+	w.RestoreTopic("t", "t", time.Time{})
+	w.SetConfigs("t", config.TableEnable+"=true")
 	w.expectRows("2c 2c")
 
-	w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+	w.c.Objects.Before = func(_ *actortest.Node, _ string, op objectstore.Operation, key string) error {
 		if op == objectstore.OpGet && strings.HasSuffix(key, ".sidecar") {
 			return objectstore.ErrUnavailable
 		}
@@ -223,18 +199,18 @@ func TestTableEraseOutlastsRereading(t *testing.T) {
 	w.expectRows("2c 2c 3b")
 
 	w.c.Objects.Before = nil
-	w.loseObjects(append(w.filesOf("avro"), w.filesOf("parquet")...)...)
+	w.LoseObjects(append(w.filesOf("avro"), w.filesOf("parquet")...)...)
 	w.expectTask(w.repairTable(), 3, 2)
 	w.expectRows("2c 3b")
 }
 
 // TestTableRewritesAmidFaults: the store fails now and then, and the coordinator crashes at a random moment.
 func TestTableRewritesAmidFaults(t *testing.T) {
-	w := lakeScene{newTieredCluster(t, 3)}
+	w := startCluster(t, 3)
 	w.createTable(3, 3)
 	run := func(call *admincall.TableTaskCall, keys ...string) admincall.TableTask {
 		left := 1 + w.c.Rand.IntN(8)
-		w.c.Objects.Before = func(n *Node, _ string, op objectstore.Operation, key string) error {
+		w.c.Objects.Before = func(n *actortest.Node, _ string, op objectstore.Operation, key string) error {
 			if op == objectstore.OpPut && strings.HasPrefix(key, cluster.TablesDir) {
 				left--
 				if left == 0 {
@@ -245,7 +221,7 @@ func TestTableRewritesAmidFaults(t *testing.T) {
 			return nil
 		}
 		w.c.Objects.FaultRate = 0.03
-		status := runTableTask(w.c, w.client, call, tableTaskFor(w.c, w.table(), keys...))
+		status := actortest.RunTableTask(w.c, w.client, call, actortest.TableTaskFor(w.c, w.table(), keys...))
 		w.c.Objects.FaultRate, w.c.Objects.Before = 0, nil
 		w.c.RunFor(5 * time.Second)
 		return status
@@ -261,7 +237,7 @@ func TestTableRewritesAmidFaults(t *testing.T) {
 		}
 		w.expectTask(run(admincall.EraseRows, "1"), 4, 0)
 		files := w.filesOf([]string{"parquet", "avro"}[round%2])
-		w.loseObjects(files[:1+len(files)/2]...)
+		w.LoseObjects(files[:1+len(files)/2]...)
 		repaired := run(admincall.RepairTable)
 		w.expectTask(repaired, max(repaired.Rows, 1), repaired.Rows)
 		var got []string
@@ -277,52 +253,52 @@ func TestTableRewritesAmidFaults(t *testing.T) {
 
 func TestTableEraseFindsUndecodedKeys(t *testing.T) {
 	for _, dryRunFirst := range []bool{false, true} {
-		w := newLakeScene(t, 1)
-		key := framed(1, "\x02")
+		w := newTable(t, 1)
+		key := actortest.Framed(1, "\x02")
 		w.putRecord(0, batch.Record{Key: key, Value: []byte("a")})
 		w.expectRows("0a")
 		w.putKeys("b")
 		w.registerField("t-key", `"int"`)
 		w.putRecord(0, batch.Record{Key: key, Value: []byte("c")})
 		w.expectRows("0a 1b 2c")
-		req := tableTaskFor(w.c, w.table(), `{"a":1}`)
+		req := actortest.TableTaskFor(w.c, w.table(), `{"a":1}`)
 		for _, req.DryRun = range []bool{dryRunFirst, false} {
-			w.expectTask(runTableTask(w.c, w.client, admincall.EraseRows, req), 2, 0)
+			w.expectTask(actortest.RunTableTask(w.c, w.client, admincall.EraseRows, req), 2, 0)
 		}
 		w.expectRows("1b")
 	}
 }
 
 func TestTableEraseDropsNoRecordsOfAnUnrelatedCopy(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putAt(1, "a")
 	w.putAt(9, "b")
 	w.expectTask(w.eraseBefore(10), 2, 0)
 	w.deleteTopic()
 	w.createTable(1, 1, config.TableEnable+"=false")
 	w.putAt(5, "xyz")
-	w.takePoint()
-	w.restoreTopic("t", "copy", time.Time{})
-	w.command(message.CmdAttachTable, must.JSON(message.AttachTable{Table: w.table().ID(), Topic: w.newest().Topics["copy"].StoredAs()}))
+	w.TakePoint()
+	w.RestoreTopic("t", "copy", time.Time{})
+	w.command(message.CmdAttachTable, must.JSON(message.AttachTable{Table: w.table().ID(), Topic: w.Newest().Topics["copy"].StoredAs()}))
 	w.expectRows("0x 1y 2z")
-	w.c.awaitProblem(t, health.TableGap, "erase them again")
+	w.c.AwaitProblem(t, health.TableGap, "erase them again")
 }
 
 func TestTableEraseFindsUndecodedKeysAfterACrash(t *testing.T) {
 	for _, rewritten := range []string{"x", "y"} { // which changes the order of the files
-		w := newLakeScene(t, 1)
+		w := newTable(t, 1)
 		for _, letters := range []string{"ax", "by"} {
-			w.setConfigs("t", config.TableEnable+"=false")
-			w.putRecord(0, batch.Record{Key: framed(1, "\x02")})
+			w.SetConfigs("t", config.TableEnable+"=false")
+			w.putRecord(0, batch.Record{Key: actortest.Framed(1, "\x02")})
 			w.putAt(1, letters)
-			w.setConfigs("t", config.TableEnable+"=true")
+			w.SetConfigs("t", config.TableEnable+"=true")
 			w.c.RunFor(3 * time.Second)
 			w.registerField("t-key", `"int"`)
 		}
 		w.putKeys("c") // a rewritten file goes before the last appended one
 		w.expectTask(w.erase("key-"+rewritten), 1, 0)
 		writes := 0
-		w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
+		w.c.Objects.Before = func(_ *actortest.Node, _ string, op objectstore.Operation, key string) error {
 			if op == objectstore.OpPut && strings.HasSuffix(key, ".parquet") {
 				writes++
 				if writes > 1 {
@@ -332,8 +308,8 @@ func TestTableEraseFindsUndecodedKeysAfterACrash(t *testing.T) {
 			return nil
 		}
 		w.expectTaskError(w.erase(`{"a":1}`), "unavailable")
-		w.restartAll()
-		w.awaitWritable()
+		w.RestartAll()
+		w.AwaitWritable()
 		w.c.Objects.Before = nil
 		w.expectTask(w.erase(`{"a":1}`), 1, 0)
 		w.expectRows(map[string]string{"x": "1a 4b 5y 6c", "y": "1a 2x 4b 6c"}[rewritten])
@@ -342,16 +318,16 @@ func TestTableEraseFindsUndecodedKeysAfterACrash(t *testing.T) {
 
 // TestTableEraseRewritesMixedFiles: two merged files each have a key both decoded and undecoded.
 func TestTableEraseRewritesMixedFiles(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	for i, typ := range []string{`"int"`, `"long"`} {
 		for range 10 {
 			rows := w.table().Rows
-			w.putRecord(0, batch.Record{Key: framed(int32(i+1), "\x02")})
-			w.await("the row", func() bool { return w.table().Rows > rows })
+			w.putRecord(0, batch.Record{Key: actortest.Framed(int32(i+1), "\x02")})
+			w.Await("the row", func() bool { return w.table().Rows > rows })
 			w.registerField("t-key", typ)
 		}
 	}
-	w.await("the merges", func() bool { return w.table().Files == 2 })
+	w.Await("the merges", func() bool { return w.table().Files == 2 })
 	version := w.table().Version
 	w.expectTask(w.erase(`{"a":1}`), 20, 0)
 	w.expectRows("")
@@ -361,12 +337,12 @@ func TestTableEraseRewritesMixedFiles(t *testing.T) {
 }
 
 func TestTableErasePromisesNoDeletionWhileFilesAreMissing(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putAt(1, "a")
 	w.expectRows("0a")
 	w.putKeys("b")
-	w.loseObjects(w.filesOf("parquet")[0])
-	w.c.awaitProblem(t, health.TableFilesMissing, "missing")
+	w.LoseObjects(w.filesOf("parquet")[0])
+	w.c.AwaitProblem(t, health.TableFilesMissing, "missing")
 	if got := w.eraseBefore(2); got.Rows != 1 || got.SweepMs != -1 {
 		t.Errorf("%+v", got)
 	}
@@ -375,22 +351,22 @@ func TestTableErasePromisesNoDeletionWhileFilesAreMissing(t *testing.T) {
 // TestTableRefillFromRestoredTopic: the restored records do not pass for the lost rows of the topic in between.
 func TestTableRefillFromRestoredTopic(t *testing.T) {
 	for _, earlierGap := range []bool{false, true} {
-		w := newLakeScene(t, 1)
+		w := newTable(t, 1)
 		w.putAt(5, "a")
 		w.expectRows("0a")
-		w.takePoint()
+		w.TakePoint()
 		w.repeatOffsets()
 		if earlierGap {
-			w.loseObjects(w.filesOf("parquet")...)
+			w.LoseObjects(w.filesOf("parquet")...)
 			w.expectTask(w.repairTable(), 1, 0)
 		}
 		rows := w.table().Rows
 		w.putAt(5, "x")
-		w.await("the row", func() bool { return w.table().Rows > rows })
+		w.Await("the row", func() bool { return w.table().Rows > rows })
 		w.deleteTopic()
-		w.restoreTopic("t", "t", time.Time{})
-		w.await("the placement", func() bool { return !w.table().Progress.Positions[0].Attached })
-		w.loseObjects(w.filesOf("parquet")[0])
+		w.RestoreTopic("t", "t", time.Time{})
+		w.Await("the placement", func() bool { return !w.table().Progress.Positions[0].Attached })
+		w.LoseObjects(w.filesOf("parquet")[0])
 		if got := w.repairTable(); got.Error != "" || got.Rows != 1 || got.Inexact != earlierGap {
 			t.Fatalf("earlier gap %t: %+v", earlierGap, got)
 		}
@@ -400,19 +376,19 @@ func TestTableRefillFromRestoredTopic(t *testing.T) {
 
 // The erasure saw only the second topic's log, which says nothing about a copy of the first.
 func TestTableWarnsOfErasedRowsFromAnEarlierTopic(t *testing.T) {
-	w := newLakeScene(t, 1)
+	w := newTable(t, 1)
 	w.putAt(9, "a")
 	w.putAt(1, "b")
 	w.expectRows("0a 1b")
 	id := w.table().ID()
-	w.takePoint()
+	w.TakePoint()
 	w.repeatOffsets()
 	w.putAt(8, "x")
 	w.expectRows("0a 0x 1b")
 	w.expectTask(w.eraseBefore(2), 1, 0)
-	w.restoreTopic("t", "copy", time.Time{})
+	w.RestoreTopic("t", "copy", time.Time{})
 	w.c.RunFor(5 * time.Second)
 	w.deleteTopic()
-	w.command(message.CmdAttachTable, must.JSON(message.AttachTable{Table: id, Topic: w.newest().Topics["copy"].StoredAs()}))
-	w.c.awaitProblem(t, health.TableGap, "cannot tell new records from erased ones")
+	w.command(message.CmdAttachTable, must.JSON(message.AttachTable{Table: id, Topic: w.Newest().Topics["copy"].StoredAs()}))
+	w.c.AwaitProblem(t, health.TableGap, "cannot tell new records from erased ones")
 }

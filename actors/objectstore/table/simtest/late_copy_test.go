@@ -1,4 +1,4 @@
-package actortest
+package simtest
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest"
 	"chronik/actors/cluster"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
@@ -22,7 +23,7 @@ func TestLateCopyIntoOriginalPrefix(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.putKeys("k")
 	w.expectRows("0a 1b 2k")
-	w.takePoint()
+	w.TakePoint()
 	w.erase("key-k")
 	rows := "0a 1b"
 	for _, offset := range "34567" {
@@ -32,10 +33,10 @@ func TestLateCopyIntoOriginalPrefix(t *testing.T) {
 	}
 	theirs := w.contents("")
 	next := w.replicaSuccessor(w.emptyPrefix)
-	next.boot()
+	next.Boot()
 	next.put(0, "x")
 	next.expectRows("0a 1b 2k 3x")
-	next.trim("t", 4)
+	next.Trim("t", 4)
 	next.copyLate(theirs)
 	next.expectRows("0a 1b 2k 3x")
 }
@@ -43,7 +44,7 @@ func TestLateCopyIntoOriginalPrefix(t *testing.T) {
 // TestLateCopyIntoOriginalPrefixBelowLevel6: the table's state has no signature, so it stalls.
 func TestLateCopyIntoOriginalPrefixBelowLevel6(t *testing.T) {
 	w := newTableWithHistory(t, cluster.Level5)
-	w.takePoint()
+	w.TakePoint()
 	atPoint, rows := w.contents(""), "0a 1b"
 	for _, offset := range "23456" {
 		w.put(0, "c")
@@ -53,15 +54,15 @@ func TestLateCopyIntoOriginalPrefixBelowLevel6(t *testing.T) {
 	theirs := w.contents("")
 	next := w.replicaSuccessor(w.emptyPrefix)
 	next.store(atPoint)
-	atLevel(cluster.Level5, next.boot)
+	actortest.AtLevel(cluster.Level5, next.Boot)
 	next.put(0, "x")
 	next.expectRows("0a 1b 2x")
 	next.put(0, "y")
 	next.expectRows("0a 1b 2x 3y")
-	next.trim("t", 4)
+	next.Trim("t", 4)
 	next.store(theirs)
 	next.put(0, "z")
-	next.awaitRemedy(health.TableStalled, remedy.DropTable)
+	next.AwaitRemedy(health.TableStalled, remedy.DropTable)
 	maps.DeleteFunc(theirs, func(key string, _ []byte) bool { return atPoint[key] != nil })
 	next.expectKept(theirs)
 	next.expectRows("0a 1b 2x 3y")
@@ -70,34 +71,34 @@ func TestLateCopyIntoOriginalPrefixBelowLevel6(t *testing.T) {
 // TestRestoreFromReplicaOfMovedPrefix: the later versions are signed for neither the point's prefix nor the source.
 func TestRestoreFromReplicaOfMovedPrefix(t *testing.T) {
 	first := newTableWithHistory(t, cluster.MaxLevel)
-	first.takePoint()
+	first.TakePoint()
 	w := first.restored(false)
 	w.expectRows("0a 1b")
-	w.awaitIndependence()
-	w.takePoint()
+	w.AwaitIndependence()
+	w.TakePoint()
 	w.c.Nodes[0].Settings.ObjectStore = w.replicate()
-	w.restartAll()
+	w.RestartAll()
 	w.put(0, "c")
 	w.expectRows("0a 1b 2c")
 	next := w.successorAt(w.prefix()+"-third", w.replicate())
-	next.boot()
+	next.Boot()
 	next.expectRows("0a 1b 2c")
 }
 
 // newForkedTable returns a cluster, and one that was restored from its replica. Both have added rows since. The original
 // has the higher version, and the restored cluster the rows "0a 1b 2x".
-func newForkedTable(t *testing.T, level cluster.FeatureLevel) (original, restored lakeScene) {
+func newForkedTable(t *testing.T, level cluster.FeatureLevel) (original, restored fixture) {
 	original = newTableWithHistory(t, level)
-	original.takePoint()
+	original.TakePoint()
 	restored = original.successorAt(original.prefix()+"-second", original.replicate())
 	restored.store(original.contents(""))
-	atLevel(level, restored.boot)
+	actortest.AtLevel(level, restored.Boot)
 	restored.put(0, "x")
 	restored.expectRows("0a 1b 2x")
-	restored.awaitIndependence()
+	restored.AwaitIndependence()
 	for rows := int64(3); rows < 9; rows++ {
 		original.put(0, "c")
-		original.await("the row", func() bool { return original.table().Rows == rows })
+		original.Await("the row", func() bool { return original.table().Rows == rows })
 	}
 	return original, restored
 }
@@ -110,12 +111,12 @@ func TestRestoreSkipsLateCopy(t *testing.T) {
 			if level == cluster.Level6 {
 				second.restartAtLevel6()
 			}
-			second.takePoint()
+			second.TakePoint()
 			w.keepOnlyTables()
 			w.store(second.objects()) // as a replication back to the original prefix does
 			third := w.successorAt(w.prefix()+"-third", w.prefix())
 			third.c.Nodes[0].Skew = second.c.Nodes[0].Skew + second.c.Now
-			third.boot()
+			third.Boot()
 			third.expectRows("0a 1b 2x")
 			if named := len(third.table().Progress.NotRestored) > 0; named != (level == cluster.Level5) {
 				t.Errorf("not restored: %v", third.table().Progress.NotRestored)
@@ -129,15 +130,15 @@ func TestRestoreFromHandCopySkipsLateCopy(t *testing.T) {
 	for _, level := range []cluster.FeatureLevel{cluster.Level5, cluster.Level6} {
 		t.Run(fmt.Sprint(level), func(t *testing.T) {
 			w, second := newForkedTable(t, level)
-			second.trim("t", 3)
-			second.takePoint()
+			second.Trim("t", 3)
+			second.TakePoint()
 			second.c.Nodes[0].Crash()
 			second.store(w.contents(""))
 			third := second.successorAt(w.prefix()+"-third", second.prefix())
 			third.store(second.contents(""))
 			second.remove(second.files()...)
-			third.boot()
-			third.await("the copy", func() bool { return third.table() != nil && third.table().Version > 0 })
+			third.Boot()
+			third.Await("the copy", func() bool { return third.table() != nil && third.table().Version > 0 })
 			third.expectRows("0a 1b 2x")
 		})
 	}
@@ -146,13 +147,13 @@ func TestRestoreFromHandCopySkipsLateCopy(t *testing.T) {
 // TestRestoreWithoutOwnVersionKeepsSource: only another cluster's copy can be restored, and it lacks the point's rows.
 func TestRestoreWithoutOwnVersionKeepsSource(t *testing.T) {
 	w, second := newForkedTable(t, cluster.Level5)
-	second.takePoint()
+	second.TakePoint()
 	table := second.table()
 	second.c.Nodes[0].Crash()
 	second.remove(second.filesWith(".metadata.json")...)
 	second.store(w.contents(""))
 	third := second.restored(false)
-	third.await("the copy", func() bool { return third.table() != nil && third.table().Version > 0 })
+	third.Await("the copy", func() bool { return third.table() != nil && third.table().Version > 0 })
 	if got, want := third.table().Progress.NotRestored, second.prefix()+"/"+table.Root(); !slices.Contains(got, want) {
 		t.Errorf("not restored: %v, want %s", got, want)
 	}
@@ -162,12 +163,12 @@ func TestRestoreWithoutOwnVersionKeepsSource(t *testing.T) {
 // as release 0.4.0 does.
 func TestRestoreAfterMoveBack(t *testing.T) {
 	w := newTableWithHistory(t, cluster.Level5)
-	w.takePoint()
+	w.TakePoint()
 	second := w.successor(1)
 	second.store(w.contents(""))
-	atLevel(cluster.Level5, second.boot)
-	second.awaitIndependence()
-	second.takePoint()
+	actortest.AtLevel(cluster.Level5, second.Boot)
+	second.AwaitIndependence()
+	second.TakePoint()
 	second.put(0, "x")
 	second.expectRows("0a 1b 2x")
 	table := second.table()
@@ -178,16 +179,16 @@ func TestRestoreAfterMoveBack(t *testing.T) {
 	moved := cluster.TableProgress{Partitions: 1, BadRows: 7, Positions: map[kafka.PartitionIndex]cluster.TablePosition{0: position}}
 	w.emptyPrefix()
 	w.store(second.objects())
-	opened, err := iceberg.Open(lateCopy{tableFiles: tableFiles{w.bucket(), table.Dir()}, model: &tableModel{}}, table.Metadata)
+	opened, err := iceberg.Open(writableFiles{actortest.TableFiles{Store: w.bucket(), Dir: table.Dir()}}, table.Metadata)
 	if err == nil {
-		_, err = opened.Commit(iceberg.Change{Location: w.prefix() + "/" + path.Clean(table.Dir()), Now: Epoch, Rand: w.c.Rand,
+		_, err = opened.Commit(iceberg.Change{Location: w.prefix() + "/" + path.Clean(table.Dir()), Now: actortest.Epoch, Rand: w.c.Rand,
 			Properties: map[string]string{restorepoint.ProgressProperty: string(must.JSON(moved))}})
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	third := w.successorAt(w.prefix()+"-third", w.prefix())
-	third.boot()
+	third.Boot()
 	third.expectRows("0a 1b 2x")
 	if got := third.table().Progress; got.BadRows != moved.BadRows || len(got.NotRestored) > 0 {
 		t.Errorf("the moved version was not restored: %+v", got)
@@ -197,20 +198,20 @@ func TestRestoreAfterMoveBack(t *testing.T) {
 // TestLateCopyOfALaterGeneration: the original was itself restored, so both clusters record a signature.
 func TestLateCopyOfALaterGeneration(t *testing.T) {
 	first := newTableWithHistory(t, cluster.MaxLevel)
-	first.takePoint()
+	first.TakePoint()
 	w := first.restored(false)
 	w.expectRows("0a 1b")
-	w.awaitIndependence()
-	w.takePoint()
+	w.AwaitIndependence()
+	w.TakePoint()
 	w.drop()
 	w.put(0, "c")
 	w.expectRows("1b 2c")
 	theirs := w.contents("")
 	next := w.replicaSuccessor(w.emptyPrefix)
-	next.boot()
+	next.Boot()
 	next.put(0, "x")
 	next.expectRows("0a 1b 2x")
-	next.trim("t", 3)
+	next.Trim("t", 3)
 	next.copyLate(theirs)
 	next.expectRows("0a 1b 2x")
 }
@@ -218,19 +219,19 @@ func TestLateCopyOfALaterGeneration(t *testing.T) {
 // TestLateCopyDoesNotUndoAnErasure: the erasure has left the table without rows.
 func TestLateCopyDoesNotUndoAnErasure(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
-	w.trim("t", 2)
-	w.takePoint()
-	w.eraseBefore(Epoch.Add(w.c.Now).UnixMilli()) // so that the point's version is restored
+	w.Trim("t", 2)
+	w.TakePoint()
+	w.eraseBefore(actortest.Epoch.Add(w.c.Now).UnixMilli()) // so that the point's version is restored
 	for i := range int64(5) {
 		w.put(0, "c")
-		w.await("the row", func() bool { return w.table().Rows == i+1 })
+		w.Await("the row", func() bool { return w.table().Rows == i+1 })
 	}
 	theirs := w.contents("")
 	next := w.replicaSuccessor(w.emptyPrefix)
-	next.boot()
-	next.await("the copy", func() bool { return next.table() != nil && next.table().Rows > 0 })
+	next.Boot()
+	next.Await("the copy", func() bool { return next.table() != nil && next.table().Rows > 0 })
 	next.c.RunFor(3 * time.Second)
-	next.expectTask(next.eraseBefore(Epoch.Add(w.c.Now).UnixMilli()), 2, 0)
+	next.expectTask(next.eraseBefore(actortest.Epoch.Add(w.c.Now).UnixMilli()), 2, 0)
 	next.copyLate(theirs)
 	if rows := next.table().Rows; rows != 0 {
 		t.Fatalf("the erased table has %d rows", rows)
