@@ -37,9 +37,9 @@ func newPublishedTable(t *testing.T, nodes int, configs ...string) catalogFixtur
 	x := prepareCluster(t, nodes)
 	w := x.bootWithCatalog(actortest.NewOutsideCatalog(t, x.c.Objects))
 	w.AwaitWritable()
-	w.createTable(1, nodes, configs...)
-	w.put(0, "a")
-	w.expectRows("0a")
+	w.createTable(layout{partitions: 1, replicas: nodes}, configs...)
+	w.put("a")
+	w.expectRows(byOffset{0: {"a"}})
 	w.expectPublished("t")
 	return w
 }
@@ -61,12 +61,16 @@ func (w catalogFixture) expectPublished(name string) {
 	})
 }
 
-func (w catalogFixture) publish(topic string, replace bool) {
-	w.command(message.CmdPublishTables, must.JSON(message.PublishTables{Store: w.prefix(), Topic: topic, Replace: replace}))
+func (w catalogFixture) publishAll() {
+	w.command(message.CmdPublishTables, must.JSON(message.PublishTables{Store: w.prefix()}))
+}
+
+func (w catalogFixture) replaceEntry(topic string) {
+	w.command(message.CmdPublishTables, must.JSON(message.PublishTables{Store: w.prefix(), Topic: topic, Replace: true}))
 }
 
 func TestOutsideTableFollowsItsTopic(t *testing.T) {
-	w := newPublishedTable(t, 3)
+	w := newPublishedTable(t, threeNodes)
 	w.SetConfigs("t", config.TableName+"=renamed")
 	w.expectPublished("renamed")
 	w.SetConfigs("t", config.TableName+"=t")
@@ -74,15 +78,15 @@ func TestOutsideTableFollowsItsTopic(t *testing.T) {
 
 	w.outside.Down = true // until the files are gone
 	w.drop()
-	w.c.AwaitProblem(t, health.TableUnpublished, "still has the obsolete table t")
+	w.awaitProblem(health.TableUnpublished, "still has the obsolete table t")
 	w.outside.Down = false
 	w.expectPublished("t")
 
 	w.deleteTopic()
 	w.expectPublished("t")
 	stranded := w.table().ID()
-	w.createTable(1, 3)
-	w.put(0, "b")
+	w.createTable(layout{partitions: 1, replicas: 3})
+	w.put("b")
 	w.expectPublished("t")
 	w.command(message.CmdAttachTable, must.JSON(message.AttachTable{Table: stranded, Topic: w.Newest().Topics["t"].StoredAs()}))
 	w.expectPublished("t")
@@ -102,25 +106,25 @@ func TestOutsideTableFollowsItsTopic(t *testing.T) {
 }
 
 func TestForeignOutsideTableStays(t *testing.T) {
-	w := newPublishedTable(t, 1)
+	w := newPublishedTable(t, oneNode)
 	foreign := w.outside.Tables["t"]
 	foreign.UUID, foreign.Location = "other", "s3://other/table"
 	w.SetConfigs("t", config.TableName+"=renamed")
 	w.c.RunFor(time.Second)
 	w.SetConfigs("t", config.TableName+"=t")
-	w.publish("", false)
+	w.publishAll()
 	w.AwaitRemedy(health.TableUnpublished, remedy.ReplaceEntry)
 	if w.outside.Tables["t"] != foreign {
 		t.Fatal("another table was dropped")
 	}
-	w.publish("t", true)
+	w.replaceEntry("t")
 	w.expectPublished("t")
 }
 
 func TestOutsideTableOfACopy(t *testing.T) {
 	restore := func(w catalogFixture) catalogFixture {
 		w.TakePoint()
-		x := fixtureOf(w.t, actortest.NewScene(w.t, 2, 1, w.c.Objects, actortest.CopiedStoreURL))
+		x := fixtureOf(w.t, actortest.NewScene(w.t, 2, oneNode, w.c.Objects, actortest.CopiedStoreURL))
 		x.c.Nodes[0].Skew, x.c.Nodes[0].Settings.RestoreFrom = w.c.Now, actortest.ObjectStoreURL
 		return x.bootWithCatalog(w.outside)
 	}
@@ -145,29 +149,29 @@ func TestOutsideTableOfACopy(t *testing.T) {
 			if strings.HasSuffix(name, "level 5") {
 				level = cluster.Level5
 			}
-			actortest.AtLevel(level, func() { w = newPublishedTable(t, 1) })
-			w.put(0, "b") // its commit records the published snapshot
+			actortest.AtLevel(level, func() { w = newPublishedTable(t, oneNode) })
+			w.put("b") // its commit records the published snapshot
 			w.expectPublished("t")
 			next := start(w)
 			before := w.outside.Requests
-			next.put(0, "x")
-			next.expectRows("0a 1b 2x")
-			next.publish("t", true)
+			next.put("x")
+			next.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"x"}})
+			next.replaceEntry("t")
 			next.AwaitRemedy(health.TableUnpublished, remedy.PublishTables)
 			if w.outside.Requests != before {
 				t.Fatal("the copy has contacted the catalog")
 			}
-			w.put(0, "c")
+			w.put("c")
 			w.expectPublished("t")
 
-			next.publish("", false)
+			next.publishAll()
 			next.expectPublished("t")
-			w.put(0, "d")
+			w.put("d")
 			w.AwaitRemedy(health.TableUnpublished, remedy.ReplaceEntry)
 
-			w.publish("t", true) // the way back
+			w.replaceEntry("t") // the way back
 			w.expectPublished("t")
-			next.put(0, "y")
+			next.put("y")
 			next.AwaitRemedy(health.TableUnpublished, remedy.ReplaceEntry)
 			w.expectPublished("t")
 			if recorded := w.Newest().Outside; level == cluster.Level5 && recorded.Store != "" {
@@ -181,25 +185,25 @@ func TestOutsideTableOfACopy(t *testing.T) {
 }
 
 func TestOutsideTableKeepsNoExpiredRows(t *testing.T) {
-	w := newPublishedTable(t, 1, config.TableRetention+"=20000", config.TableSnapshots+"=1000")
+	w := newPublishedTable(t, oneNode, config.TableRetention+"=20000", config.TableSnapshots+"=1000")
 	w.outside.Down = true
 	w.Await("the deletion of the expired file", func() bool {
 		return w.table().Rows == 0 && !slices.ContainsFunc(w.files(), func(key string) bool { return strings.HasSuffix(key, ".parquet") })
 	})
 	w.outside.Down = false
-	w.put(0, "b")
+	w.put("b")
 	w.expectPublished("t")
 }
 
 func TestOutsideTableOfADeletedTopicExpires(t *testing.T) {
-	w := newPublishedTable(t, 1, config.TableRetention+"=20000", config.TableSnapshots+"=1000")
+	w := newPublishedTable(t, oneNode, config.TableRetention+"=20000", config.TableSnapshots+"=1000")
 	w.deleteTopic()
 	w.Await("the expiry", func() bool { return w.table().Rows == 0 })
 	w.expectPublished("t")
 }
 
 func TestOutsideTableKeepsNoErasedRows(t *testing.T) {
-	w := newPublishedTable(t, 1)
+	w := newPublishedTable(t, oneNode)
 	entry := w.outside.Tables["t"]
 	for _, event := range []func(){func() {}, w.RestartAll, w.deleteTopic} {
 		w.putRecord(0, batch.Record{Key: []byte("k"), Value: []byte("b")})
@@ -208,7 +212,7 @@ func TestOutsideTableKeepsNoErasedRows(t *testing.T) {
 		w.outside.Down = true
 		event()
 		w.c.RunFor(5 * time.Second)
-		w.expectTask(w.erase("k"), 1, 0)
+		w.expectTask(w.erase("k"), taskResult{rows: 1})
 		metadata, err := w.outside.Read(w.prefix() + "/" + w.table().Dir() + w.table().Metadata)
 		if err != nil || bytes.Contains(metadata, fmt.Append(nil, `"snapshot-id":`, published)) {
 			t.Fatalf("the published snapshot is kept (%v)", err)
@@ -219,7 +223,7 @@ func TestOutsideTableKeepsNoErasedRows(t *testing.T) {
 }
 
 func TestOutsideTableOfARestoredTopic(t *testing.T) {
-	w := newPublishedTable(t, 1)
+	w := newPublishedTable(t, oneNode)
 	w.SetConfigs("t", config.TableName+"=named")
 	w.expectPublished("named")
 	original := w.outside.Tables["named"]
@@ -236,14 +240,10 @@ func TestOutsideTableOfARestoredTopic(t *testing.T) {
 
 func TestOutsideTakeoverOutlastsTheUpgrade(t *testing.T) {
 	var w catalogFixture
-	actortest.AtLevel(cluster.Level5, func() { w = newPublishedTable(t, 1) })
+	actortest.AtLevel(cluster.Level5, func() { w = newPublishedTable(t, oneNode) })
 	w.outside.Down = true
-	w.publish("t", true)
-	w.c.Nodes[0].Crash()
-	w.Boot()
-	w.AwaitWritable()
-	w.command(message.CmdUpdateFeatures, must.JSON(message.UpdateFeatures{Features: []message.UpdateFeature{
-		{Name: cluster.ChronikVersion, Level: int16(cluster.Level6), Type: 1}}}))
+	w.replaceEntry("t")
+	w.restartAtLevel6()
 	w.Await("the pending entry", func() bool { return w.Newest().Outside.Entries["t"].Replace })
 	w.outside.Down = false
 	w.Await("the takeover", func() bool { return !w.Newest().Outside.Entries["t"].Replace })

@@ -9,61 +9,37 @@ import (
 
 	"chronik/actors/actortest"
 	"chronik/actors/cluster"
-	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/protocol/config"
-	"chronik/protocol/iceberg/datafile/datafiletest"
-	"chronik/protocol/must"
 )
 
-// registerField registers a record with the field "a".
-func (w fixture) registerField(subject, typ string) int32 {
-	w.t.Helper()
-	s, err := w.AskRegistry(w.c.Nodes[0], "POST", "/subjects/"+subject+"/versions",
-		`{"type":"record","name":"R","fields":[{"name":"a","type":`+typ+`}]}`)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	return s.ID
-}
-
-// rowOf produces a value to partition 0, and returns its row.
-func (w fixture) rowOf(value []byte) (last datafiletest.Row) {
-	w.t.Helper()
-	before := w.table().Rows
-	w.put(0, string(value))
-	w.Await("the row", func() bool { return w.table().Rows > before })
-	for _, row := range w.rows() {
-		if row.Offset >= last.Offset {
-			last = row
-		}
-	}
-	return last
-}
-
 func TestTableOfMostlyBadRows(t *testing.T) {
-	w := newTable(t, 1)
+	w := newTable(t, oneNode)
 	id := w.registerField("t-value", `{"type":"int","logicalType":"date"}`)
-	write := func(n int, payload string, want bool) {
+	write := func(n int, payload string) {
 		t.Helper()
 		for range n {
-			w.put(0, string(actortest.Framed(id, payload)))
+			w.put(string(actortest.Framed(id, payload)))
 		}
 		w.c.RunFor(3 * time.Second)
-		w.ExpectCondition(health.TableBadRows, want)
 	}
 	const good, bad = "\x02", "\xfe\xff\xff\xff\x0f"
-	write(30, good, false)
-	write(1, bad, false)
-	write(25, bad, true)
+	write(30, good)
+	w.expectNotReported(health.TableBadRows)
+	write(1, bad)
+	w.expectNotReported(health.TableBadRows)
+	write(25, bad)
+	w.expectReported(health.TableBadRows)
 	if r := w.table().Progress.Quality.Reasons; len(r) != 1 || r[0].Rows != 26 || !strings.HasPrefix(r[0].Text, "column a: ") {
 		t.Errorf("%+v", r)
 	}
 	if problem := w.c.ReportedProblems(health.TableBadRows); strings.Contains(problem, "column a") {
 		t.Errorf("the condition shows a column to users without Read: %s", problem)
 	}
-	write(25, good, false)
-	write(25, bad, true)
+	write(25, good)
+	w.expectNotReported(health.TableBadRows)
+	write(25, bad)
+	w.expectReported(health.TableBadRows)
 	for _, skew := range []time.Duration{0, 25 * time.Hour} {
 		w.c.Nodes[0].Crash()
 		w.c.Nodes[0].Skew = skew
@@ -74,7 +50,7 @@ func TestTableOfMostlyBadRows(t *testing.T) {
 }
 
 func TestTableDecodesByConfig(t *testing.T) {
-	w := newTable(t, 1)
+	w := newTable(t, oneNode)
 	id := w.registerField("t-eu-value", `"string"`)
 	if row := w.rowOf(actortest.Framed(id, "\x04AB")); row.SchemaID != 0 || len(row.Value) != 8 {
 		t.Errorf("a number: %+v", row)
@@ -87,8 +63,8 @@ func TestTableDecodesByConfig(t *testing.T) {
 		t.Errorf("a record: %+v", row)
 	}
 	w.SetConfigs("t", config.TableFormat+"=latest")
-	w.put(0, "\x02x")
-	w.c.AwaitProblem(t, health.TableStalled, `subject "t-value" has no schema`)
+	w.put("\x02x")
+	w.awaitProblem(health.TableStalled, `subject "t-value" has no schema`)
 	w.SetConfigs("t", config.TableSubject+"=t-R")
 	w.Await("the waiting row", func() bool { return w.table().Rows == 3 })
 	if row := w.rowOf([]byte("\x02y")); fmt.Sprint(row.Leaves["a"]) != "[y]" || w.table().Progress.BadRows != 0 {
@@ -98,43 +74,42 @@ func TestTableDecodesByConfig(t *testing.T) {
 
 // TestTableColumnsAreUpgraded: neither this release nor the feature level changes a table's columns, but the config does.
 func TestTableColumnsAreUpgraded(t *testing.T) {
-	var w fixture
-	actortest.AtLevel(cluster.Level5, func() { w = newTable(t, 1) })
+	w := newTableAtLevel(t, cluster.Level5)
 	value := actortest.Framed(w.registerField("t-value", `{"type":"long","connect.name":"io.debezium.time.Timestamp"}`), "\x02")
-	expect := func(want string) {
+	type cells struct{ a, a2, kafkaType string }
+	expect := func(want cells, columns cluster.TableColumns) {
 		t.Helper()
 		l := w.rowOf(value).Leaves
-		if got := fmt.Sprint(l["a"], l["a_2"], l["kafka_type"], w.table().Progress.Columns); got != want {
-			t.Fatalf("got %s, want %s", got, want)
+		got := cells{a: fmt.Sprint(l["a"]), a2: fmt.Sprint(l["a_2"]), kafkaType: fmt.Sprint(l["kafka_type"])}
+		if got != want || !reflect.DeepEqual(w.table().Progress.Columns, columns) {
+			t.Fatalf("got %+v and %+v, want %+v and %+v", got, w.table().Progress.Columns, want, columns)
 		}
 	}
-	expect("[1] [] [] {false  [] 0 [] 0}")
+	onlyA := cells{a: "[1]", a2: "[]", kafkaType: "[]"}
+	expect(onlyA, cluster.TableColumns{})
 	if q := w.table().Progress.Quality; !reflect.ValueOf(q).IsZero() {
 		t.Errorf("level 5 has stored %+v", q)
 	}
-	w.c.Nodes[0].Crash()
-	w.Boot()
-	w.AwaitWritable()
-	w.command(message.CmdUpdateFeatures, must.JSON(message.UpdateFeatures{Features: []message.UpdateFeature{
-		{Name: cluster.ChronikVersion, Level: int16(cluster.Level6), Type: 1}}}))
+	w.restartAtLevel6()
 	w.Await("the raise", func() bool { return w.Newest().AtLeast(cluster.Level6) })
-	expect("[1] [] [] {false  [] 0 [] 0}")
+	expect(onlyA, cluster.TableColumns{})
 	for _, upgrade := range []string{"=true", "=false"} {
 		w.SetConfigs("t", config.TableUpgrade+upgrade)
-		expect("[1] [1000] [R] {true kafka_diverged [a continues in a_2] 1 [] 0}")
+		expect(cells{a: "[1]", a2: "[1000]", kafkaType: "[R]"},
+			cluster.TableColumns{Upgraded: true, Diverged: "kafka_diverged", Splits: []string{"a continues in a_2"}, SplitCount: 1})
 	}
 }
 
 // TestTableGetsColumnsFromAllNodes: a round takes only one node's new columns.
 func TestTableGetsColumnsFromAllNodes(t *testing.T) {
-	w := startCluster(t, 3)
-	w.createTable(3, 3)
+	w := startCluster(t, threeNodes)
+	w.createTable(layout{partitions: 3, replicas: 3})
 	w.SetConfigs("t", config.TableEnable+"=false")
 	for i, typ := range []string{`"int"`, `"string"`, `"boolean"`} {
-		w.put(int32(i), string(actortest.Framed(w.registerField(fmt.Sprint("t-R", i), typ), "\x00")))
+		w.putInPartition(int32(i), string(actortest.Framed(w.registerField(fmt.Sprint("t-R", i), typ), "\x00")))
 	}
 	w.SetConfigs("t", config.TableEnable+"=true")
-	w.expectRows("0 0 0")
+	w.expectRows(byOffset{0: {noRawValue, noRawValue, noRawValue}})
 	if p := w.table().Progress; p.Columns.SplitCount != 2 || p.BadRows != 0 {
 		t.Errorf("%+v", p)
 	}

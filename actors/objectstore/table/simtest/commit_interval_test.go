@@ -9,7 +9,7 @@ import (
 )
 
 func TestCommitIntervalShortenedDuringARound(t *testing.T) {
-	w := newTable(t, 1, config.TableInterval+"=3600000")
+	w := newTable(t, oneNode, config.TableInterval+"=3600000")
 	committing := false
 	w.c.Objects.PutTime = func(key string) time.Duration {
 		if !strings.HasSuffix(key, ".metadata.json") {
@@ -18,9 +18,9 @@ func TestCommitIntervalShortenedDuringARound(t *testing.T) {
 		committing = true
 		return 5 * time.Second
 	}
-	w.put(0, "a")
+	w.put("a")
 	w.Await("the commit", func() bool { return committing })
 	w.SetConfigs("t", config.TableInterval+"=500")
-	w.put(0, "b")
-	w.expectRows("0a 1b")
+	w.put("b")
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 }

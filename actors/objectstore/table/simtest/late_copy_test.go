@@ -5,6 +5,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -22,82 +23,82 @@ import (
 func TestLateCopyIntoOriginalPrefix(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.putKeys("k")
-	w.expectRows("0a 1b 2k")
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"k"}})
 	w.TakePoint()
 	w.erase("key-k")
-	rows := "0a 1b"
-	for _, offset := range "34567" {
-		w.put(0, "c")
-		rows += " " + string(offset) + "c"
+	rows := byOffset{0: {"a"}, 1: {"b"}}
+	for offset := 3; offset <= 7; offset++ {
+		w.put("c")
+		rows = rows.with(offset, "c")
 		w.expectRows(rows)
 	}
 	theirs := w.contents("")
 	next := w.replicaSuccessor(w.emptyPrefix)
 	next.Boot()
-	next.put(0, "x")
-	next.expectRows("0a 1b 2k 3x")
+	next.put("x")
+	next.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"k"}, 3: {"x"}})
 	next.Trim("t", 4)
 	next.copyLate(theirs)
-	next.expectRows("0a 1b 2k 3x")
+	next.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"k"}, 3: {"x"}})
 }
 
 // TestLateCopyIntoOriginalPrefixBelowLevel6: the table's state has no signature, so it stalls.
 func TestLateCopyIntoOriginalPrefixBelowLevel6(t *testing.T) {
 	w := newTableWithHistory(t, cluster.Level5)
 	w.TakePoint()
-	atPoint, rows := w.contents(""), "0a 1b"
-	for _, offset := range "23456" {
-		w.put(0, "c")
-		rows += " " + string(offset) + "c"
+	atPoint, rows := w.contents(""), byOffset{0: {"a"}, 1: {"b"}}
+	for offset := 2; offset <= 6; offset++ {
+		w.put("c")
+		rows = rows.with(offset, "c")
 		w.expectRows(rows)
 	}
 	theirs := w.contents("")
 	next := w.replicaSuccessor(w.emptyPrefix)
 	next.store(atPoint)
 	actortest.AtLevel(cluster.Level5, next.Boot)
-	next.put(0, "x")
-	next.expectRows("0a 1b 2x")
-	next.put(0, "y")
-	next.expectRows("0a 1b 2x 3y")
+	next.put("x")
+	next.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"x"}})
+	next.put("y")
+	next.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"x"}, 3: {"y"}})
 	next.Trim("t", 4)
 	next.store(theirs)
-	next.put(0, "z")
+	next.put("z")
 	next.AwaitRemedy(health.TableStalled, remedy.DropTable)
 	maps.DeleteFunc(theirs, func(key string, _ []byte) bool { return atPoint[key] != nil })
 	next.expectKept(theirs)
-	next.expectRows("0a 1b 2x 3y")
+	next.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"x"}, 3: {"y"}})
 }
 
 // TestRestoreFromReplicaOfMovedPrefix: the later versions are signed for neither the point's prefix nor the source.
 func TestRestoreFromReplicaOfMovedPrefix(t *testing.T) {
 	first := newTableWithHistory(t, cluster.MaxLevel)
 	first.TakePoint()
-	w := first.restored(false)
-	w.expectRows("0a 1b")
+	w := first.restored(restoreOptions{})
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 	w.AwaitIndependence()
 	w.TakePoint()
 	w.c.Nodes[0].Settings.ObjectStore = w.replicate()
 	w.RestartAll()
-	w.put(0, "c")
-	w.expectRows("0a 1b 2c")
+	w.put("c")
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}})
 	next := w.successorAt(w.prefix()+"-third", w.replicate())
 	next.Boot()
-	next.expectRows("0a 1b 2c")
+	next.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}})
 }
 
 // newForkedTable returns a cluster, and one that was restored from its replica. Both have added rows since. The original
-// has the higher version, and the restored cluster the rows "0a 1b 2x".
+// has the higher version, and the restored cluster the rows a, b and x.
 func newForkedTable(t *testing.T, level cluster.FeatureLevel) (original, restored fixture) {
 	original = newTableWithHistory(t, level)
 	original.TakePoint()
 	restored = original.successorAt(original.prefix()+"-second", original.replicate())
 	restored.store(original.contents(""))
 	actortest.AtLevel(level, restored.Boot)
-	restored.put(0, "x")
-	restored.expectRows("0a 1b 2x")
+	restored.put("x")
+	restored.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"x"}})
 	restored.AwaitIndependence()
 	for rows := int64(3); rows < 9; rows++ {
-		original.put(0, "c")
+		original.put("c")
 		original.Await("the row", func() bool { return original.table().Rows == rows })
 	}
 	return original, restored
@@ -117,7 +118,7 @@ func TestRestoreSkipsLateCopy(t *testing.T) {
 			third := w.successorAt(w.prefix()+"-third", w.prefix())
 			third.c.Nodes[0].Skew = second.c.Nodes[0].Skew + second.c.Now
 			third.Boot()
-			third.expectRows("0a 1b 2x")
+			third.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"x"}})
 			if named := len(third.table().Progress.NotRestored) > 0; named != (level == cluster.Level5) {
 				t.Errorf("not restored: %v", third.table().Progress.NotRestored)
 			}
@@ -139,7 +140,7 @@ func TestRestoreFromHandCopySkipsLateCopy(t *testing.T) {
 			second.remove(second.files()...)
 			third.Boot()
 			third.Await("the copy", func() bool { return third.table() != nil && third.table().Version > 0 })
-			third.expectRows("0a 1b 2x")
+			third.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"x"}})
 		})
 	}
 }
@@ -152,7 +153,7 @@ func TestRestoreWithoutOwnVersionKeepsSource(t *testing.T) {
 	second.c.Nodes[0].Crash()
 	second.remove(second.filesWith(".metadata.json")...)
 	second.store(w.contents(""))
-	third := second.restored(false)
+	third := second.restored(restoreOptions{})
 	third.Await("the copy", func() bool { return third.table() != nil && third.table().Version > 0 })
 	if got, want := third.table().Progress.NotRestored, second.prefix()+"/"+table.Root(); !slices.Contains(got, want) {
 		t.Errorf("not restored: %v, want %s", got, want)
@@ -164,19 +165,20 @@ func TestRestoreWithoutOwnVersionKeepsSource(t *testing.T) {
 func TestRestoreAfterMoveBack(t *testing.T) {
 	w := newTableWithHistory(t, cluster.Level5)
 	w.TakePoint()
-	second := w.successor(1)
+	second := w.successor(oneNode)
 	second.store(w.contents(""))
 	actortest.AtLevel(cluster.Level5, second.Boot)
 	second.AwaitIndependence()
 	second.TakePoint()
-	second.put(0, "x")
-	second.expectRows("0a 1b 2x")
+	second.put("x")
+	second.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"x"}})
 	table := second.table()
 	second.c.Nodes[0].Crash()
 
 	position := table.Progress.Positions[0]
 	position.Epoch++
-	moved := cluster.TableProgress{Partitions: 1, BadRows: 7, Positions: map[kafka.PartitionIndex]cluster.TablePosition{0: position}}
+	moved := cluster.TableProgress{Partitions: 1, BadRows: 7,
+		Positions: map[kafka.PartitionIndex]cluster.TablePosition{0: position}}
 	w.emptyPrefix()
 	w.store(second.objects())
 	opened, err := iceberg.Open(writableFiles{actortest.TableFiles{Store: w.bucket(), Dir: table.Dir()}}, table.Metadata)
@@ -189,7 +191,7 @@ func TestRestoreAfterMoveBack(t *testing.T) {
 	}
 	third := w.successorAt(w.prefix()+"-third", w.prefix())
 	third.Boot()
-	third.expectRows("0a 1b 2x")
+	third.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"x"}})
 	if got := third.table().Progress; got.BadRows != moved.BadRows || len(got.NotRestored) > 0 {
 		t.Errorf("the moved version was not restored: %+v", got)
 	}
@@ -199,21 +201,21 @@ func TestRestoreAfterMoveBack(t *testing.T) {
 func TestLateCopyOfALaterGeneration(t *testing.T) {
 	first := newTableWithHistory(t, cluster.MaxLevel)
 	first.TakePoint()
-	w := first.restored(false)
-	w.expectRows("0a 1b")
+	w := first.restored(restoreOptions{})
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 	w.AwaitIndependence()
 	w.TakePoint()
 	w.drop()
-	w.put(0, "c")
-	w.expectRows("1b 2c")
+	w.put("c")
+	w.expectRows(byOffset{1: {"b"}, 2: {"c"}})
 	theirs := w.contents("")
 	next := w.replicaSuccessor(w.emptyPrefix)
 	next.Boot()
-	next.put(0, "x")
-	next.expectRows("0a 1b 2x")
+	next.put("x")
+	next.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"x"}})
 	next.Trim("t", 3)
 	next.copyLate(theirs)
-	next.expectRows("0a 1b 2x")
+	next.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"x"}})
 }
 
 // TestLateCopyDoesNotUndoAnErasure: the erasure has left the table without rows.
@@ -223,7 +225,7 @@ func TestLateCopyDoesNotUndoAnErasure(t *testing.T) {
 	w.TakePoint()
 	w.eraseBefore(actortest.Epoch.Add(w.c.Now).UnixMilli()) // so that the point's version is restored
 	for i := range int64(5) {
-		w.put(0, "c")
+		w.put("c")
 		w.Await("the row", func() bool { return w.table().Rows == i+1 })
 	}
 	theirs := w.contents("")
@@ -231,9 +233,21 @@ func TestLateCopyDoesNotUndoAnErasure(t *testing.T) {
 	next.Boot()
 	next.Await("the copy", func() bool { return next.table() != nil && next.table().Rows > 0 })
 	next.c.RunFor(3 * time.Second)
-	next.expectTask(next.eraseBefore(actortest.Epoch.Add(w.c.Now).UnixMilli()), 2, 0)
+	next.expectTask(next.eraseBefore(actortest.Epoch.Add(w.c.Now).UnixMilli()), taskResult{rows: 2})
 	next.copyLate(theirs)
 	if rows := next.table().Rows; rows != 0 {
 		t.Fatalf("the erased table has %d rows", rows)
 	}
+}
+
+// copyLate stores another cluster's files in the prefix, and checks that those of later versions are reported and kept.
+func (w fixture) copyLate(files map[string][]byte) {
+	w.t.Helper()
+	w.store(files)
+	maps.DeleteFunc(files, func(key string, _ []byte) bool {
+		version, _, _ := iceberg.ParseName(path.Base(key))
+		return strings.HasPrefix(key, w.table().Dir()) && version < w.table().Progress.SignedFrom
+	})
+	w.RestartAll()
+	w.expectKept(files)
 }

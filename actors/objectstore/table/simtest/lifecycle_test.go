@@ -29,20 +29,20 @@ func (w fixture) attach(table kafka.TopicID) {
 
 func TestTableIsDrainedBeforeItsTopicGoes(t *testing.T) {
 	for _, outage := range []bool{false, true} {
-		w := startCluster(t, 3)
-		w.createTable(3, 3, config.TableInterval+"=3600000")
-		w.put(0, "a")
-		w.expectRows("0a")
-		w.put(1, "b")
-		w.put(2, "c", "d")
-		rows, missed := "0a 0b 0c 1d", int64(0)
+		w := startCluster(t, threeNodes)
+		w.createTable(layout{partitions: 3, replicas: 3}, config.TableInterval+"=3600000")
+		w.put("a")
+		w.expectRows(byOffset{0: {"a"}})
+		w.putInPartition(1, "b")
+		w.putInPartition(2, "c", "d")
+		rows, missed := byOffset{0: {"a", "b", "c"}, 1: {"d"}}, int64(0)
 		if outage {
 			w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
-			rows, missed = "0a", 3
+			rows, missed = byOffset{0: {"a"}}, 3
 		}
 		w.deleteTopic()
 		w.expectRows(rows)
-		w.expectGaps(missed, 0)
+		w.expectGaps(gaps{missed: missed})
 	}
 }
 
@@ -52,48 +52,48 @@ func TestTableRetentionInEveryState(t *testing.T) {
 		"topic deleted": func(w fixture) { w.deleteTopic(); w.RestartAll() },
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newTable(t, 1, config.TableSnapshots+"=1000", config.TableRetention+"=30000")
-			w.put(0, "a")
-			w.expectRows("0a")
+			w := newTable(t, oneNode, config.TableSnapshots+"=1000", config.TableRetention+"=30000")
+			w.put("a")
+			w.expectRows(byOffset{0: {"a"}})
 			enter(w)
-			w.expectRows("0a")
+			w.expectRows(byOffset{0: {"a"}})
 			w.Await("the expiry", func() bool {
 				return !slices.ContainsFunc(w.files(), func(key string) bool { return path.Ext(key) == ".parquet" })
 			})
-			w.expectRows("")
+			w.expectRows(byOffset{})
 		})
 	}
 }
 
 func TestTableGoesOnWithoutPartitionZero(t *testing.T) {
-	w := startCluster(t, 3)
-	w.createTable(3, 1)
-	w.put(0, "a")
-	w.expectRows("0a")
+	w := startCluster(t, threeNodes)
+	w.createTable(layout{partitions: 3, replicas: 1})
+	w.put("a")
+	w.expectRows(byOffset{0: {"a"}})
 	lost := w.c.Nodes[w.Newest().Topics["t"].Partitions[0].Replicas[0]-1]
 	lost.Crash()
-	w.put(1, "b")
-	w.expectRows("0a 0b")
-	w.c.AwaitProblem(t, health.TableStalled, "partition 0, which has no leader")
+	w.putInPartition(1, "b")
+	w.expectRows(byOffset{0: {"a", "b"}})
+	w.awaitProblem(health.TableStalled, "partition 0, which has no leader")
 	w.Await("the state stalled", func() bool { // the client may ask the lost node
 		list, err := actortest.AwaitCall(w.client, admincall.ListTables, admincall.ListTablesRequest{})
 		return err == nil && list.Tables[0].Table.State == admincall.TableStalled
 	})
 	lost.Start()
-	w.put(0, "c")
-	w.expectRows("0a 0b 1c")
-	w.c.AwaitProblem(t, health.TableStalled, "")
+	w.put("c")
+	w.expectRows(byOffset{0: {"a", "b"}, 1: {"c"}})
+	w.awaitResolved(health.TableStalled)
 }
 
 // TestTableAttachedToAnotherLog: the new topic has other records at the same offsets, and a table of its own.
 func TestTableAttachedToAnotherLog(t *testing.T) {
-	w := newTable(t, 1, config.TableRetention+"=86400000")
-	w.put(0, "a", "b")
-	w.expectRows("0a 1b")
+	w := newTable(t, oneNode, config.TableRetention+"=86400000")
+	w.put("a", "b")
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 	old := w.table()
 	w.deleteTopic()
-	w.createTable(1, 1)
-	w.put(0, "c", "d", "e")
+	w.createTable(layout{partitions: 1, replicas: 1})
+	w.put("c", "d", "e")
 	w.c.RunFor(3 * time.Second)
 	id := w.Newest().Topics["t"].StoredAs()
 	own := w.Newest().Tables[id]
@@ -125,21 +125,21 @@ func TestTableAttachedToAnotherLog(t *testing.T) {
 	w.attach(old.ID())
 	dropped(w.Newest().TableByID(own.ID()))
 	w.RestartAll()
-	w.put(0, "f")
-	w.expectRows("0a 0c 1b 1d 2e 3f")
-	w.expectGaps(0, 2)
+	w.put("f")
+	w.expectRows(byOffset{0: {"a", "c"}, 1: {"b", "d"}, 2: {"e"}, 3: {"f"}})
+	w.expectGaps(gaps{diverged: 2})
 }
 
 // TestAttachedTableKeepsItsGap: the table is attached before its coordinator could record what it has missed.
 func TestAttachedTableKeepsItsGap(t *testing.T) {
-	w := newTable(t, 1)
-	w.put(0, "a")
-	w.expectRows("0a")
+	w := newTable(t, oneNode)
+	w.put("a")
+	w.expectRows(byOffset{0: {"a"}})
 	id := w.table().ID()
 	w.failTables(objectstore.ErrUnavailable, objectstore.OpList)
-	w.put(0, "b")
+	w.put("b")
 	w.deleteTopic()
-	w.createTable(1, 1)
+	w.createTable(layout{partitions: 1, replicas: 1})
 	w.attach(id)
 	if p := w.Newest().TableByID(id).Progress; p.Missed != 1 {
 		t.Fatalf("%+v", p)
@@ -148,10 +148,10 @@ func TestAttachedTableKeepsItsGap(t *testing.T) {
 
 // TestTableDrainSparesANewTopic: the topic is deleted and created again while another deletion waits for its table.
 func TestTableDrainSparesANewTopic(t *testing.T) {
-	w := newTable(t, 1)
+	w := newTable(t, oneNode)
 	late := message.DeleteTopics{Topics: []message.TopicName{{Name: "t", ID: w.Newest().Topics["t"].ID}}}
 	w.deleteTopic()
-	w.createTable(1, 1)
+	w.createTable(layout{partitions: 1, replicas: 1})
 	w.command(message.CmdDeleteTopics, must.JSON(late))
 	if w.Newest().Topics["t"] == nil {
 		t.Fatal("the new topic was deleted")
@@ -159,7 +159,7 @@ func TestTableDrainSparesANewTopic(t *testing.T) {
 }
 
 func TestTableDrainStopsProducers(t *testing.T) {
-	w := newTable(t, 3, config.TableInterval+"=3600000")
+	w := newTable(t, threeNodes, config.TableInterval+"=3600000")
 	leader, _ := w.LeaderOf(w.Newest().Topics["t"].Partitions[0])
 	req := &kmsg.ProduceRequest{Version: 8, Acks: 1, TimeoutMillis: 3000, Topics: []kmsg.ProduceRequestTopic{{Topic: "t",
 		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.Build(batch.Params{}, []batch.Record{{Value: []byte("v")}})}}}}}
@@ -186,34 +186,34 @@ func TestTableDrainStopsProducers(t *testing.T) {
 
 // TestTableDrainWithoutDeletion: the pause ends by itself, and a deletion without a count is a gap.
 func TestTableDrainWithoutDeletion(t *testing.T) {
-	w := newTable(t, 1)
+	w := newTable(t, oneNode)
 	n, began := w.RunningBroker().Handle.Node, w.c.Now
 	n.Runtime.System.Root.Send(n.View.Replica(w.Newest().Topics["t"].Partitions[0].Group), &message.DescribeReplica{PauseWrites: time.Second})
-	w.put(0, "a")
+	w.put("a")
 	if w.c.Now-began < time.Second {
 		t.Error("a record was accepted during the pause")
 	}
 	w.command(message.CmdDeleteTopics, must.JSON(message.DeleteTopics{Topics: []message.TopicName{{Name: "t"}}}))
-	w.c.AwaitProblem(t, health.TableGap, "may lack records")
+	w.awaitProblem(health.TableGap, "may lack records")
 }
 
 func TestTableOfAProtectedFormerTopicRefusesErasure(t *testing.T) {
-	w := newTable(t, 1)
+	w := newTable(t, oneNode)
 	w.putRecord(0, batch.Record{Key: []byte("k"), Value: []byte("a")})
 	w.deleteTopic()
-	w.expectRows("0a")
+	w.expectRows(byOffset{0: {"a"}})
 	detached := *w.table() // as a link leaves it
 	detached.Former = &cluster.FormerTopic{Configs: map[string]string{config.DeletionProtection: "true"}}
 	w.command(message.CmdCommitTables, must.JSON([]message.TableCommit{{Version: detached.Version, Next: detached}}))
 	w.expectTaskError(w.erase("k"), config.DeletionProtection)
-	w.expectRows("0a")
+	w.expectRows(byOffset{0: {"a"}})
 }
 
 // TestTableDrainStopsANewLeader: the store holds up the deletion, and the leadership moves meanwhile.
 func TestTableDrainStopsANewLeader(t *testing.T) {
-	w := newTable(t, 3)
+	w := newTable(t, threeNodes)
 	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
-	w.put(0, "a")
+	w.put("a")
 	p := w.Newest().Topics["t"].Partitions[0]
 	old, _ := w.LeaderOf(p)
 	w.c.NewClient("admin").Ask(old, &kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{"t"}, TimeoutMillis: 30000},
@@ -239,11 +239,11 @@ func TestTableDrainStopsANewLeader(t *testing.T) {
 
 // TestTableDrainWaitsForALeader: a partition's only replica returns during the deletion.
 func TestTableDrainWaitsForALeader(t *testing.T) {
-	w := startCluster(t, 3)
-	w.createTable(1, 1, config.TableInterval+"=3600000")
-	w.put(0, "a")
-	w.expectRows("0a")
-	w.put(0, "b")
+	w := startCluster(t, threeNodes)
+	w.createTable(layout{partitions: 1, replicas: 1}, config.TableInterval+"=3600000")
+	w.put("a")
+	w.expectRows(byOffset{0: {"a"}})
+	w.put("b")
 	id := w.Newest().Topics["t"].Partitions[0].Replicas[0]
 	w.c.RunFor(time.Second)
 	w.c.Nodes[id-1].Crash()
@@ -253,70 +253,69 @@ func TestTableDrainWaitsForALeader(t *testing.T) {
 	w.c.RunFor(3 * time.Second)
 	w.c.Nodes[id-1].Start()
 	w.Await("the deletion", func() bool { return w.Newest().Topics["t"] == nil })
-	w.expectRows("0a 1b")
-	w.expectGaps(0, 0)
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}})
+	w.expectGaps(gaps{})
 }
 
 func TestTableDrainMissesAReplica(t *testing.T) {
-	w := newTable(t, 3)
+	w := newTable(t, threeNodes)
 	w.c.Nodes[2].Crash()
 	w.c.RunFor(5 * time.Second)
 	w.deleteTopic()
-	w.c.AwaitProblem(t, health.TableGap, "may lack the last records")
+	w.awaitProblem(health.TableGap, "may lack the last records")
 }
 
 func TestTableDrainExpiresBeforeTheDeletion(t *testing.T) {
-	w := newTable(t, 1)
+	w := newTable(t, oneNode)
 	counted := message.TopicLogs{Topic: w.table().Topic, Logs: []cluster.LogBounds{{}}, PausedUntil: w.table().Committed + 1000}
 	w.c.RunFor(2 * time.Second)
 	w.command(message.CmdDeleteTopics, must.JSON(message.DeleteTopics{Topics: []message.TopicName{{Name: "t"}},
 		Drained: []message.TopicLogs{counted}}))
-	w.c.AwaitProblem(t, health.TableGap, "may lack the last records")
+	w.awaitProblem(health.TableGap, "may lack the last records")
 }
 
 // TestTableAttachedToAnUnrelatedRestoredTopic: that topic has fewer and older records than the table.
 func TestTableAttachedToAnUnrelatedRestoredTopic(t *testing.T) {
-	w, created := startCluster(t, 1), false
-	w.client.CreateTopicWith("t", 1, 1, nil, func() { created = true })
-	w.Await("the topic", func() bool { return created })
-	w.put(0, "x")
+	w := startCluster(t, oneNode)
+	w.createTopic(nil)
+	w.put("x")
 	w.TakePoint()
 	w.deleteTopic()
-	w.createTable(1, 1)
-	w.put(0, "a", "b")
+	w.createTable(layout{partitions: 1, replicas: 1})
+	w.put("a", "b")
 	w.deleteTopic()
 	w.RestoreTopic("t", "t", time.Time{})
 	w.attach(w.table().ID())
-	w.expectRows("0a 0x 1b")
+	w.expectRows(byOffset{0: {"a", "x"}, 1: {"b"}})
 }
 
 // TestDeletionGapOutlastsALateVersion: the coordinator is writing a metadata file when the topic is deleted.
 func TestDeletionGapOutlastsALateVersion(t *testing.T) {
 	w := deleteDuringACommit(t, 8*time.Second)
 	w.c.RunFor(10 * time.Second)
-	w.expectGaps(2, 0)
+	w.expectGaps(gaps{missed: 2})
 	w.RestartAll()
-	w.expectRows("0a 1b")
-	w.expectGaps(2, 0)
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}})
+	w.expectGaps(gaps{missed: 2})
 }
 
 func TestDeletionGapOutlastsAnAttach(t *testing.T) {
 	w := deleteDuringACommit(t, 12*time.Second)
 	id := w.table().ID()
-	w.createTable(1, 1, config.TableEnable+"=false")
+	w.createTable(layout{partitions: 1, replicas: 1}, config.TableEnable+"=false")
 	w.failTables(objectstore.ErrUnavailable, objectstore.OpList) // no round commits before the late version lands
 	w.attach(id)
 	w.c.RunFor(15 * time.Second)
-	w.c.Objects.Before = nil
-	w.expectRows("0a 1b")
-	w.expectGaps(2, 2)
+	w.healStore()
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}})
+	w.expectGaps(gaps{missed: 2, diverged: 2})
 }
 
 // deleteDuringACommit deletes a topic with the records "a b c", while a slow metadata file adds the row of "b".
 func deleteDuringACommit(t *testing.T, putTime time.Duration) fixture {
-	w := newTable(t, 1)
-	w.put(0, "a")
-	w.expectRows("0a")
+	w := newTable(t, oneNode)
+	w.put("a")
+	w.expectRows(byOffset{0: {"a"}})
 	writing := false
 	w.c.Objects.PutTime = func(key string) time.Duration {
 		if writing || !strings.HasSuffix(key, ".metadata.json") {
@@ -325,48 +324,48 @@ func deleteDuringACommit(t *testing.T, putTime time.Duration) fixture {
 		writing = true
 		return putTime
 	}
-	w.put(0, "b")
+	w.put("b")
 	w.Await("the metadata file", func() bool { return writing })
-	w.put(0, "c")
+	w.put("c")
 	w.deleteTopic()
 	return w
 }
 
 // TestDeletionGapOutlastsALateCommit: the former coordinator has not yet heard of the deletion.
 func TestDeletionGapOutlastsALateCommit(t *testing.T) {
-	w := newTable(t, 1)
+	w := newTable(t, oneNode)
 	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
-	w.put(0, "a")
+	w.put("a")
 	late := *w.table()
 	w.deleteTopic()
 	w.c.RunFor(time.Second)
 	w.command(message.CmdCommitTables, must.JSON([]message.TableCommit{{Version: late.Version, Next: late}}))
-	w.expectGaps(1, 0)
+	w.expectGaps(gaps{missed: 1})
 }
 
 func TestDeletionGapOutlastsARestore(t *testing.T) {
-	w := newTable(t, 1)
-	w.put(0, "a")
-	w.expectRows("0a")
+	w := newTable(t, oneNode)
+	w.put("a")
+	w.expectRows(byOffset{0: {"a"}})
 	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
-	w.put(0, "b")
+	w.put("b")
 	w.deleteTopic()
 	w.c.RunFor(time.Second)
-	w.c.Objects.Before = nil
+	w.healStore()
 	w.TakePoint()
-	next := w.successor(1)
+	next := w.successor(oneNode)
 	next.Boot()
-	next.expectRows("0a")
-	next.expectGaps(1, 0)
+	next.expectRows(byOffset{0: {"a"}})
+	next.expectGaps(gaps{missed: 1})
 }
 
 // TestTableDrainWithoutPartitionZero: the deletion ends before the regular checks confirm the outage.
 func TestTableDrainWithoutPartitionZero(t *testing.T) {
-	w := startCluster(t, 3)
-	w.createTable(3, 1, config.TableInterval+"=3600000")
-	w.put(0, "a")
-	w.expectRows("0a")
-	w.put(1, "b")
+	w := startCluster(t, threeNodes)
+	w.createTable(layout{partitions: 3, replicas: 1}, config.TableInterval+"=3600000")
+	w.put("a")
+	w.expectRows(byOffset{0: {"a"}})
+	w.putInPartition(1, "b")
 	id := w.Newest().Topics["t"].Partitions[0].Replicas[0]
 	w.c.Nodes[id-1].Crash()
 	other := w.c.Nodes[int(id)%3]
@@ -374,31 +373,29 @@ func TestTableDrainWithoutPartitionZero(t *testing.T) {
 	w.Ask(func() string { return actortest.KafkaAddr(other.ID) },
 		&kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{"t"}, TimeoutMillis: 6000},
 		func(kmsg.Response) bool { return w.Newest().Topics["t"] == nil })
-	w.expectRows("0a 0b")
+	w.expectRows(byOffset{0: {"a", "b"}})
 }
 
 func TestSweepAdvisesRepairOfAnOlderSnapshot(t *testing.T) {
-	w := newTable(t, 1)
+	w := newTable(t, oneNode)
 	w.putKeys("a")
 	w.putKeys("b")
 	w.LoseObjects(w.filesOf("list.avro")[1])
 	w.AwaitRemedy(health.SweepBlocked, remedy.RepairTable)
-	w.expectTask(w.repairTable(), 0, 0)
-	w.c.AwaitProblem(t, health.SweepBlocked, "")
+	w.expectTask(w.repairTable(), taskResult{rows: 0, refilled: 0})
+	w.awaitResolved(health.SweepBlocked)
 }
 
 // TestDeletionBeforeTheFirstCommit: no table is left to have a gap.
 func TestDeletionBeforeTheFirstCommit(t *testing.T) {
-	w := startCluster(t, 1)
-	created := false
+	w := startCluster(t, oneNode)
 	warned := false
 	w.c.OnWarning = func(_ *actortest.Node, text string) {
 		warned = warned || strings.Contains(text, "before its table's first commit")
 	}
 	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
-	w.client.CreateTopicWith("t", 1, 1, map[string]string{config.TableEnable: "true"}, func() { created = true })
-	w.Await("the topic", func() bool { return created })
-	w.put(0, "a")
+	w.createTopic(map[string]string{config.TableEnable: "true"})
+	w.put("a")
 	w.deleteTopic()
 	w.Await("the table's removal", func() bool { return w.table() == nil })
 	if !warned {

@@ -15,7 +15,7 @@ import (
 // TestTablesTakeTurns: with memory for one file, the queue is longer than a coordinator waits. No file is written in vain.
 func TestTablesTakeTurns(t *testing.T) {
 	const tables, minutes = 16, 24
-	w := prepareCluster(t, 1)
+	w := prepareCluster(t, oneNode)
 	w.c.Nodes[0].Settings.Kafka["node.memory.bytes"] = fmt.Sprint(4 << 30)
 	delete(w.c.Nodes[0].Settings.Kafka, "object.store.sweep.interval.ms")
 	w.Boot()
@@ -47,14 +47,14 @@ func TestTablesTakeTurns(t *testing.T) {
 	if puts > files+1 {
 		t.Errorf("%d files were written, and %d committed", puts, files)
 	}
-	w.ExpectCondition(health.TableStalled, false)
+	w.expectNotReported(health.TableStalled)
 }
 
 // TestTableDropFreesFullStore: the old files go although the next generation cannot be written.
 func TestTableDropFreesFullStore(t *testing.T) {
-	w := newTable(t, 1)
-	w.put(0, "a")
-	w.expectRows("0a")
+	w := newTable(t, oneNode)
+	w.put("a")
+	w.expectRows(byOffset{0: {"a"}})
 	w.Trim("t", -1)
 	w.failTables(objectstore.ErrDenied, objectstore.OpPut)
 	w.drop()
@@ -63,17 +63,17 @@ func TestTableDropFreesFullStore(t *testing.T) {
 
 // TestUnreadableSnapshotStopsSweep: commits do not need an old manifest list, but deletions do.
 func TestUnreadableSnapshotStopsSweep(t *testing.T) {
-	w := newTable(t, 1)
-	w.put(0, "a")
-	w.expectRows("0a")
+	w := newTable(t, oneNode)
+	w.put("a")
+	w.expectRows(byOffset{0: {"a"}})
 	var old []string
 	for _, key := range w.files() {
 		if strings.HasSuffix(key, ".list.avro") {
 			old = append(old, key)
 		}
 	}
-	w.put(0, "b")
-	w.expectRows("0a 1b")
+	w.put("b")
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 	putBack := w.LoseObjects(old...)
 	w.c.Objects.Before = func(_ *actortest.Node, _ string, op objectstore.Operation, key string) error {
 		if op == objectstore.OpDelete && strings.HasPrefix(key, w.table().Root()) {
@@ -81,9 +81,9 @@ func TestUnreadableSnapshotStopsSweep(t *testing.T) {
 		}
 		return nil
 	}
-	w.put(0, "c")
-	w.c.AwaitProblem(t, health.SweepBlocked, "unused files of the table of t")
-	w.expectRows("0a 1b 2c")
+	w.put("c")
+	w.awaitProblem(health.SweepBlocked, "unused files of the table of t")
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}})
 	putBack()
-	w.c.AwaitProblem(t, health.SweepBlocked, "")
+	w.awaitResolved(health.SweepBlocked)
 }

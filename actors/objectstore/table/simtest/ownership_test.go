@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"chronik/actors/actortest"
-	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
@@ -24,25 +23,32 @@ func TestLateCopyOfTable(t *testing.T) {
 		level       cluster.FeatureLevel
 		theirs, own int // commits
 		suffix      string
-	}{{cluster.Level6, 4, 1, ""}, {cluster.Level6, 1, 4, ""}, {cluster.Level6, 1, 4, ".parquet"}, {cluster.Level6, 4, 1, ".parquet"},
-		{cluster.Level5, 4, 1, ""}, {cluster.Level5, 1, 4, ""}, {cluster.Level5, 4, 1, ".parquet"}, {cluster.Level5, 1, 4, ".parquet"}} {
+	}{
+		{level: cluster.Level6, theirs: 4, own: 1},
+		{level: cluster.Level6, theirs: 1, own: 4},
+		{level: cluster.Level6, theirs: 1, own: 4, suffix: ".parquet"},
+		{level: cluster.Level6, theirs: 4, own: 1, suffix: ".parquet"},
+		{level: cluster.Level5, theirs: 4, own: 1},
+		{level: cluster.Level5, theirs: 1, own: 4},
+		{level: cluster.Level5, theirs: 4, own: 1, suffix: ".parquet"},
+		{level: cluster.Level5, theirs: 1, own: 4, suffix: ".parquet"},
+	} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
-			fill := func(w fixture, value string, commits int) (rows []string) {
+			fill := func(w fixture, value string, commits int) (rows byOffset) {
 				w.SetConfigs("t", config.TableEnable+"=true", config.TableInterval+"=500")
 				for i := range commits {
-					w.put(0, value)
-					rows = append(rows, fmt.Sprint(i, value))
-					w.expectRows(strings.Join(rows, " "))
+					w.put(value)
+					rows = rows.with(i, value)
+					w.expectRows(rows)
 				}
 				w.Trim("t", int64(commits))
 				return rows
 			}
-			w, created := fixture{}, false
-			actortest.AtLevel(c.level, func() { w = startCluster(t, 1) })
-			w.client.CreateTopicWith("t", 1, 1, nil, func() { created = true })
-			w.Await("the topic", func() bool { return created })
+			var w fixture
+			actortest.AtLevel(c.level, func() { w = startCluster(t, oneNode) })
+			w.createTopic(nil)
 			w.TakePoint()
-			theirs, next := fill(w, "a", c.theirs), w.successor(1)
+			theirs, next := fill(w, "a", c.theirs), w.successor(oneNode)
 			actortest.AtLevel(c.level, func() {
 				next.Boot()
 				next.AwaitIndependence()
@@ -52,20 +58,20 @@ func TestLateCopyOfTable(t *testing.T) {
 			next.AwaitRemedy(health.SweepBlocked, remedy.DropTable)
 			next.RestartAll()
 			next.c.RunFor(10 * time.Second)
-			next.expectRows(strings.Join(own, " "))
+			next.expectRows(own)
 			for key := range w.contents(c.suffix) {
 				if !slices.Contains(next.files(), key) {
 					t.Fatalf("%s was deleted", key)
 				}
 				_ = next.bucket().Delete(t.Context(), key)
 			}
-			next.c.AwaitProblem(t, health.SweepBlocked, "")
+			next.awaitResolved(health.SweepBlocked)
 
 			for key, data := range w.contents("") {
 				next.store(map[string][]byte{next.table().Root() + "000001/" + path.Base(key): data})
 			}
 			next.drop()
-			next.expectRows(strings.Join(theirs, " "))
+			next.expectRows(theirs)
 		})
 	}
 }
@@ -77,66 +83,51 @@ func TestSweepFindsMissingTableFiles(t *testing.T) {
 	intact := w.contents("")
 	for _, key := range slices.Concat(w.filesWith(".parquet")[:1], w.filesWith(".avro"), []string{w.table().Dir() + w.table().Metadata}) {
 		w.store(map[string][]byte{key: intact[key][:10]})
-		w.c.AwaitProblem(t, health.TableFilesMissing, key)
+		w.awaitProblem(health.TableFilesMissing, key)
 		w.LoseObjects(key)
 		w.RestartAll()
 		w.AwaitRemedy(health.TableFilesMissing, remedy.RepairTable)
 		w.store(intact)
-		w.c.AwaitProblem(t, health.TableFilesMissing, "")
+		w.awaitResolved(health.TableFilesMissing)
 	}
 }
 
 // TestRestoredClusterDeletesOnlyItsOwnFiles: a stranger among the old versions outlasts an erasure and a drop.
 func TestRestoredClusterDeletesOnlyItsOwnFiles(t *testing.T) {
-	w := newTable(t, 1)
+	w := newTable(t, oneNode)
 	w.putKeys("ab")
-	w.expectRows("0a 1b")
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 	w.TakePoint()
-	next := w.successor(1)
+	next := w.successor(oneNode)
 	next.Boot()
-	next.expectRows("0a 1b")
+	next.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 	dir, inherited := next.table().Dir(), next.filesWith(".parquet")
 	stranger := dir + iceberg.DataFileName(1, w.c.Rand)
 	next.store(map[string][]byte{stranger: []byte("x")})
-	next.c.AwaitProblem(t, health.SweepBlocked, stranger)
-	actortest.RunTableTask(next.c, next.client, admincall.EraseRows, actortest.TableTaskFor(next.c, next.table(), "key-a", "key-b"))
+	next.awaitProblem(health.SweepBlocked, stranger)
+	next.erase("key-a", "key-b")
 	next.awaitDeletion(inherited...)
 	own := next.filesWith(".json")
 	next.drop()
 	next.awaitDeletion(own...)
 	next.c.RunFor(10 * time.Second)
-	next.c.AwaitProblem(t, health.SweepBlocked, stranger)
+	next.awaitProblem(health.SweepBlocked, stranger)
 	next.remove(stranger)
 	next.Await("the drop", func() bool { return !next.table().Dropping && len(actortest.StoredKeys(next.bucket(), dir)) == 0 })
-}
-
-func (w fixture) remove(keys ...string) {
-	for _, key := range keys {
-		if err := w.bucket().Delete(w.t.Context(), key); err != nil {
-			w.t.Fatal(err)
-		}
-	}
-}
-
-func (w fixture) awaitDeletion(keys ...string) {
-	w.t.Helper()
-	w.Await(fmt.Sprint("the deletion of ", keys), func() bool {
-		return !slices.ContainsFunc(w.files(), func(key string) bool { return slices.Contains(keys, key) })
-	})
 }
 
 // TestRestoredClusterOwnsWhatItsVersionsName: release 0.4.0 wrote no ownership lists.
 func TestRestoredClusterOwnsWhatItsVersionsName(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.TakePoint()
-	next := w.successor(1)
+	next := w.successor(oneNode)
 	next.Boot()
-	next.expectRows("0a 1b")
+	next.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 	next.failTables(objectstore.ErrUnavailable, objectstore.OpList)
 	files := next.files()
 	next.drop()
 	next.remove(next.filesWith(".txt")...)
-	next.c.Objects.Before = nil
+	next.healStore()
 	next.awaitDeletion(files...)
 	next.Await("the drop", func() bool { return !next.table().Dropping })
 }
@@ -145,8 +136,8 @@ func TestRestoredClusterOwnsWhatItsVersionsName(t *testing.T) {
 func TestAbandonedTableCopyIsSwept(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.TakePoint()
-	w.put(0, "c")
-	w.expectRows("0a 1b 2c")
+	w.put("c")
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}})
 	later := slices.Max(w.filesWith(".parquet"))
 	w.c.Objects.Before = func(_ *actortest.Node, _ string, op objectstore.Operation, key string) error {
 		if op == objectstore.OpPut && strings.HasSuffix(key, ".avro") {
@@ -154,14 +145,14 @@ func TestAbandonedTableCopyIsSwept(t *testing.T) {
 		}
 		return nil
 	}
-	next := w.successor(1)
+	next := w.successor(oneNode)
 	next.Boot()
 	next.Await("the copy", func() bool { return slices.Contains(next.files(), later) })
 	next.c.RunFor(time.Second)
 	w.LoseObjects(later)
 	next.RestartAll()
-	w.c.Objects.Before = nil
-	next.expectRows("0a 1b")
+	w.healStore()
+	next.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 	next.awaitDeletion(later)
-	next.ExpectCondition(health.SweepBlocked, false)
+	next.expectNotReported(health.SweepBlocked)
 }

@@ -12,15 +12,14 @@ import (
 )
 
 func TestTableRepairFromACopyNeedsAllowErased(t *testing.T) {
-	var w fixture
-	actortest.AtLevel(cluster.Level5, func() { w = newTable(t, 1) })
+	w := newTableAtLevel(t, cluster.Level5)
 	w.putAt(1, "a")
 	w.putAt(9, "b")
-	w.expectRows("0a 1b")
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 	w.restartAtLevel6()
 	w.TakePoint()
 	w.repeatOffsets()
-	w.expectTask(w.eraseBefore(2), 1, 0)
+	w.expectTask(w.eraseBefore(2), taskResult{rows: 1})
 	w.deleteTopic()
 	w.RestoreTopic("t", "t", time.Time{})
 	w.c.RunFor(5 * time.Second)
@@ -35,17 +34,17 @@ func TestTableRepairFromACopyNeedsAllowErased(t *testing.T) {
 
 // TestTableEraseDropsNoLaterRecordsOfARestoredTopic: after a rollback, a new record has an erased row's offset and time.
 func TestTableEraseDropsNoLaterRecordsOfARestoredTopic(t *testing.T) {
-	w := newTable(t, 1)
+	w := newTable(t, oneNode)
 	actortest.RunTogether(w)
 	next := w.clone()
 	w.putAt(1, "abc")
-	w.expectTask(w.eraseBefore(2), 3, 0)
+	w.expectTask(w.eraseBefore(2), taskResult{rows: 3})
 	actortest.RunTogether(w)
 	next.Boot()
 	actortest.RunTogether(next)
 	next.AlterFence(message.FenceTakeOver)
 	next.putAt(1, "x")
-	next.expectRows("0x")
+	next.expectRows(byOffset{0: {"x"}})
 
 	next.SetConfigs("t", config.TableEnable+"=false")
 	next.putAt(1, "y")
@@ -53,5 +52,5 @@ func TestTableEraseDropsNoLaterRecordsOfARestoredTopic(t *testing.T) {
 	next.deleteTopic()
 	next.RestoreTopic("t", "t", time.Time{})
 	next.SetConfigs("t", config.TableEnable+"=true")
-	next.expectRows("0x 1y")
+	next.expectRows(byOffset{0: {"x"}, 1: {"y"}})
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"chronik/actors/actortest"
-	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
@@ -16,35 +15,21 @@ import (
 	"chronik/protocol/must"
 )
 
-// acceptLaterRows follows the advice for rows that were left in the old prefix.
-func (w fixture) acceptLaterRows(where string) {
-	w.t.Helper()
-	w.c.AwaitProblem(w.t, health.RestoreNeedsSource, where)
-	w.AwaitIndependence()
-	w.RestartAll()
-	w.c.AwaitProblem(w.t, health.RestoreNeedsSource, where)
-	w.c.Nodes[0].Settings.RestoreFrom = ""
-	w.RestartAll()
-	w.c.RunFor(5 * time.Second)
-	w.ExpectCondition(health.RestoreNeedsSource, false)
-}
-
 func TestTableStartedAfterThePoint(t *testing.T) {
-	w, created := startCluster(t, 1), false
-	w.client.CreateTopicWith("t", 1, 1, nil, func() { created = true })
-	w.Await("the topic", func() bool { return created })
+	w := startCluster(t, oneNode)
+	w.createTopic(nil)
 	w.TakePoint()
 	w.SetConfigs("t", config.TableEnable+"=true", config.TableInterval+"=500")
-	w.put(0, "a")
-	w.expectRows("0a")
-	next := w.successor(1)
+	w.put("a")
+	w.expectRows(byOffset{0: {"a"}})
+	next := w.successor(oneNode)
 	next.Boot()
 	next.acceptLaterRows(w.table().Root())
 
 	w.deleteTopic()
 	w.RestoreTopic("t", "t", time.Time{})
-	w.put(0, "b")
-	w.expectRows("0a 0b")
+	w.put("b")
+	w.expectRows(byOffset{0: {"a", "b"}})
 }
 
 // TestKeptTableOutlivesOldConfigs: neither a look at the records nor the point's retention takes the table's rows.
@@ -61,7 +46,7 @@ func TestKeptTableOutlivesOldConfigs(t *testing.T) {
 	}
 	w.RestoreTopic("t", "t", time.Time{})
 	w.c.RunFor(time.Minute)
-	w.expectRows("0a 1b")
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 }
 
 // TestTableDroppedAfterAnOldPoint: the point has not kept its files, so the restored topic starts a new one.
@@ -77,18 +62,18 @@ func TestTableDroppedAfterAnOldPoint(t *testing.T) {
 		{Name: cluster.ChronikVersion, Level: int16(cluster.Level6), Type: 1}}}))
 	w.Await("the upgrade", func() bool { return w.Newest().AtLeast(cluster.Level6) })
 	w.RestoreTopic("t", "t", time.Time{})
-	w.expectRows("1b")
+	w.expectRows(byOffset{1: {"b"}})
 }
 
 func TestRestoredTableReportsUndoneErasure(t *testing.T) {
-	w := newTable(t, 1)
+	w := newTable(t, oneNode)
 	w.putKeys("ab")
-	w.expectRows("0a 1b")
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 	w.TakePoint()
-	actortest.RunTableTask(w.c, w.client, admincall.EraseRows, actortest.TableTaskFor(w.c, w.table(), "key-b"))
-	next := w.successor(1)
+	w.erase("key-b")
+	next := w.successor(oneNode)
 	next.Boot()
-	next.c.AwaitProblem(t, health.TableGap, "erase them again")
+	next.awaitProblem(health.TableGap, "erase them again")
 }
 
 // TestElectionsAfterThePoint: the table was behind at the point, and gets each record once.
@@ -100,25 +85,25 @@ func TestElectionsAfterThePoint(t *testing.T) {
 			if electedBefore {
 				w.RestartAll()
 			}
-			w.put(0, "c")
+			w.put("c")
 			w.TakePoint()
 			if electedBefore {
 				w.RestartAll()
 			}
-			w.put(0, "d")
+			w.put("d")
 			w.RestartAll()
-			w.put(0, "e")
-			w.c.Objects.Before = nil
-			w.expectRows("0a 1b 2c 3d 4e")
-			next := w.successor(1)
+			w.put("e")
+			w.healStore()
+			w.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}, 3: {"d"}, 4: {"e"}})
+			next := w.successor(oneNode)
 			next.Boot()
-			next.put(0, "x")
-			next.expectRows("0a 1b 2c 3d 3x 4e")
-			next.expectGaps(0, 2)
+			next.put("x")
+			next.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}, 3: {"d", "x"}, 4: {"e"}})
+			next.expectGaps(gaps{diverged: 2})
 			w.deleteTopic()
 			w.RestoreTopic("t", "t", time.Time{})
-			w.put(0, "x")
-			w.expectRows("0a 1b 2c 3d 3x 4e")
+			w.put("x")
+			w.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}, 3: {"d", "x"}, 4: {"e"}})
 		})
 	}
 }
@@ -134,7 +119,7 @@ func TestCopiedTableOutlivesItsRetention(t *testing.T) {
 			t.Fatalf("%+v", task)
 		}
 		w.c.RunFor(20 * time.Second)
-		w.expectRows("0a 1b")
+		w.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 	}
 }
 
@@ -145,7 +130,7 @@ func TestRestoreGoesOnWithoutATable(t *testing.T) {
 			w, level := newTableWithHistory(t, cluster.Level5), cluster.Level5
 			if why == "dropped twice" {
 				w.drop()
-				w.expectRows("1b")
+				w.expectRows(byOffset{1: {"b"}})
 			}
 			w.SetConfigs("t", config.TableEnable+"=false")
 			w.TakePoint()
@@ -155,14 +140,14 @@ func TestRestoreGoesOnWithoutATable(t *testing.T) {
 				w.awaitDeletion(w.files()...)
 			}
 			actortest.AtLevel(level, func() {
-				next := w.successor(1)
+				next := w.successor(oneNode)
 				next.Boot()
-				next.c.AwaitProblem(t, health.TableGap, "not restored")
+				next.awaitProblem(health.TableGap, "not restored")
 				next.acceptLaterRows(w.table().Root())
 				next.TakePoint()
 				next.SetConfigs("t", config.TableEnable+"=true")
-				next.expectRows("1b")
-				next.ExpectCondition(health.TableGap, true)
+				next.expectRows(byOffset{1: {"b"}})
+				next.expectReported(health.TableGap)
 			})
 		})
 	}
@@ -178,11 +163,11 @@ func TestRestoreContinuesARefill(t *testing.T) {
 		t.Errorf("the point is not partial: %+v", task)
 	}
 	w.c.Nodes[0].Crash()
-	w.c.Objects.Before = nil
-	next := w.successor(1)
+	w.healStore()
+	next := w.successor(oneNode)
 	next.c.Nodes[0].Settings.RestorePartial = true
 	next.Boot()
-	next.expectRows("0a 1b")
+	next.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 }
 
 // TestRollbackAfterALevel5Point: the old table has another record at the point's last offset.
@@ -195,17 +180,17 @@ func TestRollbackAfterALevel5Point(t *testing.T) {
 	actortest.AtLevel(cluster.Level5, func() {
 		back = w.clone()
 		w.RestartAll()
-		w.put(0, "c")
+		w.put("c")
 		w.TakePoint()
 		w.c.Nodes[0].Crash()
-		w.c.Objects.Before = nil
+		w.healStore()
 		back.c.Nodes[0].Skew = w.c.Now
 		back.Boot()
-		back.put(0, "x", "y")
+		back.put("x", "y")
 		back.AlterFence(message.FenceTakeOver)
-		back.expectRows("0a 1b 2x 3y")
+		back.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"x"}, 3: {"y"}})
 	})
-	next := back.successor(1)
+	next := back.successor(oneNode)
 	next.Boot()
-	next.expectRows("0a 1b 2c 2x 3y")
+	next.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c", "x"}, 3: {"y"}})
 }

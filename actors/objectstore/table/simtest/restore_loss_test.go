@@ -15,7 +15,7 @@ import (
 	"chronik/protocol/iceberg/datafile/datafiletest"
 )
 
-// mergeAfterPoint returns a table with ten rows in one file, of which a restore point has "0a 1b" in two others.
+// mergeAfterPoint returns a table with ten rows in one file, of which a restore point has a and b in two others.
 // The point's topic has no records.
 func mergeAfterPoint(t *testing.T) (w fixture, pinned []string, merged string) {
 	w = newTableWithHistory(t, cluster.MaxLevel)
@@ -23,7 +23,7 @@ func mergeAfterPoint(t *testing.T) (w fixture, pinned []string, merged string) {
 	w.TakePoint()
 	pinned = w.filesWith(".parquet")
 	for i, value := range "cdefghij" {
-		w.put(0, string(value))
+		w.put(string(value))
 		w.Await("the row", func() bool { return w.table().Rows == int64(i+3) })
 	}
 	w.Await("the merge", func() bool { return w.table().Files == 1 })
@@ -38,13 +38,6 @@ func (w fixture) spoil(key string, corrupt bool) {
 	}
 }
 
-func (w fixture) restored(partial bool) fixture {
-	next := w.successor(1)
-	next.c.Nodes[0].Settings.RestorePartial = partial
-	next.Boot()
-	return next
-}
-
 // TestRestoreFallsBackToIntactPoint: only a file from after the point is lost.
 func TestRestoreFallsBackToIntactPoint(t *testing.T) {
 	for _, corrupt := range []bool{false, true} {
@@ -52,9 +45,9 @@ func TestRestoreFallsBackToIntactPoint(t *testing.T) {
 			t.Run(fmt.Sprint(corrupt, partial), func(t *testing.T) {
 				w, _, merged := mergeAfterPoint(t)
 				w.spoil(merged, corrupt)
-				next := w.restored(partial)
-				next.expectRows("0a 1b")
-				next.c.AwaitProblem(t, health.RestoreNeedsSource, w.table().Metadata)
+				next := w.restored(restoreOptions{partial: partial})
+				next.expectRows(byOffset{0: {"a"}, 1: {"b"}})
+				next.awaitProblem(health.RestoreNeedsSource, w.table().Metadata)
 			})
 		}
 	}
@@ -68,8 +61,8 @@ func TestPartialRestoreBringsUnnamedFiles(t *testing.T) {
 			w.spoil(merged, corrupt)
 			w.spoil(pinned[0], corrupt)
 			broken, _ := w.bucket().Get(t.Context(), merged, 1<<20)
-			next := w.restored(true)
-			next.c.AwaitProblem(t, health.TableFilesMissing, path.Base(merged))
+			next := w.restored(restoreOptions{partial: true})
+			next.awaitProblem(health.TableFilesMissing, path.Base(merged))
 			copied := false
 			for _, data := range next.contents(".parquet") {
 				copied = copied || slices.Equal(data, broken)
@@ -95,12 +88,12 @@ func TestBrokenPointKeepsItsOtherRows(t *testing.T) {
 	w.SetConfigs("t", config.TableRetention+"=1000")
 	w.Await("retention", func() bool { return w.table().Rows == 0 })
 	w.LoseObjects(lost)
-	next := w.restored(false)
-	next.c.AwaitProblem(t, health.TableStalled, path.Base(lost))
+	next := w.restored(restoreOptions{})
+	next.awaitProblem(health.TableStalled, path.Base(lost))
 	next.c.Nodes[0].Settings.RestorePartial = true
 	next.RestartAll()
 	next.followRepairAdvice()
-	next.expectRows("1b")
+	next.expectRows(byOffset{1: {"b"}})
 }
 
 // TestRestorePrefersRepairedVersion: the repair has already saved all that the point's version has.
@@ -110,9 +103,9 @@ func TestRestorePrefersRepairedVersion(t *testing.T) {
 		w.TakePoint()
 		w.LoseObjects(w.filesWith(".parquet")[0])
 		w.followRepairAdvice()
-		w.put(0, "c")
-		w.expectRows("1b 2c")
-		w.restored(partial).expectRows("1b 2c")
+		w.put("c")
+		w.expectRows(byOffset{1: {"b"}, 2: {"c"}})
+		w.restored(restoreOptions{partial: partial}).expectRows(byOffset{1: {"b"}, 2: {"c"}})
 	}
 }
 
@@ -121,28 +114,28 @@ func TestRestoredTopicReportsItsGap(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.TakePoint()
 	w.RestartAll()
-	w.put(0, "c")
-	w.expectRows("0a 1b 2c")
+	w.put("c")
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}})
 	w.deleteTopic()
 	w.c.Nodes[0].Skew += 48 * time.Hour
 	w.RestartAll()
 	w.RestoreTopic("t", "t", time.Time{})
-	w.c.AwaitProblem(t, health.TableGap, "offsets occur again")
+	w.awaitProblem(health.TableGap, "offsets occur again")
 }
 
 // TestRestoreNamesALaterGeneration: the dropped generation has a usable version from after the point.
 func TestRestoreNamesALaterGeneration(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.TakePoint()
-	w.put(0, "c")
-	w.expectRows("0a 1b 2c")
+	w.put("c")
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}})
 	w.keepOldFiles()
 	w.drop()
-	w.put(0, "d")
-	w.expectRows("1b 2c 3d")
-	next := w.restored(false)
-	next.expectRows("0a 1b 2c")
-	next.c.AwaitProblem(t, health.RestoreNeedsSource, w.table().Dir())
+	w.put("d")
+	w.expectRows(byOffset{1: {"b"}, 2: {"c"}, 3: {"d"}})
+	next := w.restored(restoreOptions{})
+	next.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}})
+	next.awaitProblem(health.RestoreNeedsSource, w.table().Dir())
 }
 
 // TestUnrecordedDeletionGapIsDatedByTheRestore: the outage that causes the gap also keeps it from being recorded.
@@ -152,9 +145,9 @@ func TestUnrecordedDeletionGapIsDatedByTheRestore(t *testing.T) {
 	w.c.Nodes[0].Skew += 48 * time.Hour
 	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut, objectstore.OpList)
 	w.RestartAll()
-	w.put(0, "c")
+	w.put("c")
 	w.deleteTopic()
 	w.RestoreTopic("t", "t", time.Time{})
-	w.c.Objects.Before = nil
-	w.c.AwaitProblem(t, health.TableGap, "was deleted")
+	w.healStore()
+	w.awaitProblem(health.TableGap, "was deleted")
 }

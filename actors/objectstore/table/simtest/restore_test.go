@@ -1,7 +1,6 @@
 package simtest
 
 import (
-	"bytes"
 	"fmt"
 	"path"
 	"slices"
@@ -20,53 +19,6 @@ import (
 	"chronik/protocol/iceberg"
 )
 
-// newTableWithHistory has the rows "0a 1b", of which the topic has lost the first.
-func newTableWithHistory(t *testing.T, level cluster.FeatureLevel) fixture {
-	var w fixture
-	actortest.AtLevel(level, func() { w = newTable(t, 1, config.TableSnapshots+"=1000") })
-	w.put(0, "a")
-	w.expectRows("0a")
-	w.put(0, "b")
-	w.expectRows("0a 1b")
-	w.Trim("t", 1)
-	return w
-}
-
-func (w fixture) prefix() string { return w.c.Nodes[0].Settings.ObjectStore }
-
-func (w fixture) bucket() objectstore.Store { return w.c.Objects.At(w.prefix()) }
-
-// successor prepares a cluster that restores the newest point.
-func (w fixture) successor(nodes int) fixture {
-	url := w.prefix() + "-next"
-	next := fixtureOf(w.t, actortest.NewScene(w.t, w.c.Seed+1, nodes, w.c.Objects, url))
-	for _, n := range next.c.Nodes {
-		n.Skew, n.Settings.RestoreFrom = w.c.Nodes[0].Skew+w.c.Now, w.prefix()
-	}
-	return next
-}
-
-// contents returns the files of the tables whose keys have a suffix.
-func (w fixture) contents(suffix string) map[string][]byte {
-	all := map[string][]byte{}
-	for _, key := range w.filesWith(suffix) {
-		all[key], _ = w.bucket().Get(w.t.Context(), key, 1<<20)
-	}
-	return all
-}
-
-func (w fixture) filesWith(suffix string) []string {
-	return slices.DeleteFunc(w.files(), func(key string) bool { return !strings.HasSuffix(key, suffix) })
-}
-
-func (w fixture) store(files map[string][]byte) {
-	for key, data := range files {
-		if err := w.bucket().Put(w.t.Context(), key, int64(len(data)), bytes.NewReader(data)); err != nil {
-			w.t.Fatal(err)
-		}
-	}
-}
-
 func (w fixture) problems(point string) (objects []string) {
 	task := w.RunBackupTask(message.BackupRequest{Op: message.BackupVerify, Point: point})
 	if task.Error != "" {
@@ -80,7 +32,7 @@ func (w fixture) problems(point string) (objects []string) {
 
 func (w fixture) expectRestoring() {
 	w.t.Helper()
-	w.c.AwaitProblem(w.t, health.RestoreNeedsSource, "the table of t")
+	w.awaitProblem(health.RestoreNeedsSource, "the table of t")
 	w.c.RunFor(5 * time.Second)
 	list, err := actortest.AwaitCall(w.client, admincall.ListTables, admincall.ListTablesRequest{})
 	if err != nil || list.Tables[0].Table.State != admincall.TableRestoring || w.table().Version != 0 {
@@ -97,17 +49,17 @@ func TestTableAfterRestore(t *testing.T) {
 				if m := w.TakePoint(); (m.Tables == 1) != (level == cluster.Level6) {
 					t.Fatalf("the point has %d tables", m.Tables)
 				}
-				w.put(0, "c")
-				w.expectRows("0a 1b 2c")
+				w.put("c")
+				w.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}})
 				unfinished := w.table().Dir() + iceberg.DataFileName(w.table().Version+1, w.c.Rand)
 				w.store(map[string][]byte{unfinished: []byte(w.prefix() + "/")})
-				next := w.successor(1)
+				next := w.successor(oneNode)
 				next.store(w.contents(byHand))
 				next.Boot()
-				next.put(0, "x", "y")
-				next.expectRows("0a 1b 2c 2x 3y")
-				next.expectGaps(0, 1)
-				next.c.AwaitProblem(t, health.RestoreNeedsSource, "")
+				next.put("x", "y")
+				next.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c", "x"}, 3: {"y"}})
+				next.expectGaps(gaps{diverged: 1})
+				next.awaitResolved(health.RestoreNeedsSource)
 				next.Await("the end of all references to the source", func() bool {
 					return !strings.Contains(fmt.Sprintf("%s", next.contents("")), w.prefix()+"/")
 				})
@@ -120,19 +72,19 @@ func TestTableAfterRestore(t *testing.T) {
 func TestRestoredTableGetsSkippedRecords(t *testing.T) {
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
-	w.put(0, "c")
+	w.put("c")
 	w.TakePoint()
 	w.Trim("t", 3)
 	w.c.RunFor(time.Second)
-	w.c.Objects.Before = nil
-	w.put(0, "d")
-	w.expectRows("0a 1b 3d")
-	next := w.successor(1)
+	w.healStore()
+	w.put("d")
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}, 3: {"d"}})
+	next := w.successor(oneNode)
 	next.Boot()
-	next.expectRows("0a 1b 2c 3d")
+	next.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}, 3: {"d"}})
 	w.deleteTopic()
 	w.RestoreTopic("t", "t", time.Time{})
-	w.expectRows("0a 1b 2c 3d")
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}, 3: {"d"}})
 }
 
 // TestTableCopiedByHandAtLevel5: such a cluster copies nothing itself. It neither adopts nor overwrites half a copy.
@@ -140,32 +92,32 @@ func TestTableCopiedByHandAtLevel5(t *testing.T) {
 	w := newTableWithHistory(t, cluster.Level5)
 	w.TakePoint()
 	actortest.AtLevel(cluster.Level5, func() {
-		next := w.successor(1)
+		next := w.successor(oneNode)
 		next.store(w.contents(".avro"))
 		next.Boot()
-		next.put(0, "x")
-		next.c.AwaitProblem(t, health.TableStalled, "has no metadata file")
+		next.put("x")
+		next.awaitProblem(health.TableStalled, "has no metadata file")
 		next.store(w.contents(".json"))
-		next.c.AwaitProblem(t, health.TableStalled, "is missing")
+		next.awaitProblem(health.TableStalled, "is missing")
 		next.store(w.contents(".parquet"))
-		next.expectRows("0a 1b 2x")
+		next.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"x"}})
 	})
 }
 
 // TestRestoredTableRemembersErasures: a repair after the restore does not bring an erased row back.
 func TestRestoredTableRemembersErasures(t *testing.T) {
-	w := newTable(t, 1)
+	w := newTable(t, oneNode)
 	w.putKeys("abc")
-	actortest.RunTableTask(w.c, w.client, admincall.EraseRows, actortest.TableTaskFor(w.c, w.table(), "key-b"))
+	w.erase("key-b")
 	w.TakePoint()
-	next := w.successor(1)
+	next := w.successor(oneNode)
 	next.Boot()
-	next.expectRows("0a 2c")
+	next.expectRows(byOffset{0: {"a"}, 2: {"c"}})
 	for _, key := range next.filesWith(".parquet") {
 		next.store(map[string][]byte{key: nil})
 	}
 	next.followRepairAdvice()
-	next.expectRows("0a 2c")
+	next.expectRows(byOffset{0: {"a"}, 2: {"c"}})
 }
 
 // TestIdleTablesAfterRestore: a frozen table, and that of a deleted topic, come back.
@@ -177,9 +129,9 @@ func TestIdleTablesAfterRestore(t *testing.T) {
 			w.deleteTopic()
 		}
 		w.TakePoint()
-		next := w.successor(3)
+		next := w.successor(threeNodes)
 		next.Boot()
-		next.expectRows("0a 1b")
+		next.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 	}
 }
 
@@ -195,14 +147,14 @@ func TestPointKeepsTable(t *testing.T) {
 			w.Await("retention", func() bool { return w.table().Rows == 0 })
 			w.SetConfigs("t", config.TableRetention+"=-1")
 		}
-		w.put(0, "c")
+		w.put("c")
 		w.c.RunFor(20 * time.Second)
 		if problems := w.problems(point); len(problems) > 0 {
 			t.Fatal(problems)
 		}
-		next := w.successor(1)
+		next := w.successor(oneNode)
 		next.Boot()
-		next.expectRows("0a 1b")
+		next.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 		next.acceptLaterRows(w.table().Metadata)
 
 		w.RunBackupTask(message.BackupRequest{Op: message.BackupDelete, Point: point})
@@ -219,12 +171,12 @@ func TestTableWithLostMetadataIsRestored(t *testing.T) {
 		w := newTableWithHistory(t, c.level)
 		w.TakePoint()
 		w.LoseObjects(w.filesWith(c.suffix)...)
-		next := w.successor(1)
+		next := w.successor(oneNode)
 		next.c.Nodes[0].Settings.RestorePartial = true
 		next.Boot()
 		next.followRepairAdvice()
-		next.put(0, "x")
-		next.expectRows("0a 1b 2x")
+		next.put("x")
+		next.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"x"}})
 	}
 }
 
@@ -254,10 +206,10 @@ func TestTableWaitsForItsSource(t *testing.T) {
 				w.TakePoint()
 				metadata, all := w.contents(".json"), w.contents("")
 				putBack := w.LoseObjects(w.files()...)
-				next, want := w.successor(1), "0a 1b 2x"
+				next, want := w.successor(oneNode), byOffset{0: {"a"}, 1: {"b"}, 2: {"x"}}
 				next.store(metadata)
 				next.Boot()
-				next.put(0, "x")
+				next.put("x")
 				next.expectRestoring()
 				next.AwaitRemedy(health.TableStalled, remedy.DropTable)
 				switch way {
@@ -267,11 +219,11 @@ func TestTableWaitsForItsSource(t *testing.T) {
 					next.store(all)
 				default:
 					next.drop()
-					want = "1b 2x"
+					want = byOffset{1: {"b"}, 2: {"x"}}
 				}
 				next.expectRows(want)
-				next.ExpectCondition(health.TableStalled, false)
-				next.ExpectCondition(health.RestoreNeedsSource, false)
+				next.expectNotReported(health.TableStalled)
+				next.expectNotReported(health.RestoreNeedsSource)
 			})
 		}
 	}
@@ -287,26 +239,18 @@ func TestLostTableFileNeedsPartialRestore(t *testing.T) {
 		} else {
 			w.LoseObjects(key)
 		}
-		next := w.successor(1)
+		next := w.successor(oneNode)
 		next.Boot()
-		next.c.AwaitProblem(t, health.TableStalled, path.Base(key))
-		if task := actortest.RunTableTask(next.c, next.client, admincall.EraseRows, actortest.TableTaskFor(next.c, next.table(), "k")); !strings.Contains(task.Error, "being restored") {
+		next.awaitProblem(health.TableStalled, path.Base(key))
+		task := next.erase("k")
+		if !strings.Contains(task.Error, "being restored") {
 			t.Fatalf("an erasure during the copy: %+v", task)
 		}
 		next.c.Nodes[0].Settings.RestorePartial = true
 		next.RestartAll()
 		next.followRepairAdvice()
-		next.expectRows("0a 1b")
+		next.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 	}
-}
-
-func (w fixture) followRepairAdvice() {
-	w.t.Helper()
-	w.AwaitRemedy(health.TableFilesMissing, remedy.RepairTable)
-	if task := actortest.RunTableTask(w.c, w.client, admincall.RepairTable, actortest.TableTaskFor(w.c, w.table())); task.Error != "" {
-		w.t.Fatal(task.Error)
-	}
-	w.c.AwaitProblem(w.t, health.TableFilesMissing, "")
 }
 
 // TestTableWithLostFileAdoptsItsSuccessor: the coordinator dies between a metadata file and its command.
@@ -323,7 +267,7 @@ func TestTableWithLostFileAdoptsItsSuccessor(t *testing.T) {
 	}
 	w.RestartAll()
 	w.followRepairAdvice()
-	w.expectRows("0a 1b")
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 }
 
 // TestPointDuringTableCopy: such a point is restored from the first prefix, or from the finished copy.
@@ -331,34 +275,38 @@ func TestPointDuringTableCopy(t *testing.T) {
 	for _, finished := range []bool{false, true} {
 		w := newTableWithHistory(t, cluster.MaxLevel)
 		w.TakePoint()
-		second := w.successor(1)
+		second := w.successor(oneNode)
 		w.failTables(objectstore.ErrUnavailable, objectstore.OpPut)
 		second.Boot()
-		second.put(0, "x")
+		second.put("x")
 		second.expectRestoring()
 		point := second.TakePoint().ID
 		if finished {
-			w.c.Objects.Before = nil
-			second.expectRows("0a 1b 2x")
+			w.healStore()
+			second.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"x"}})
 			w.LoseObjects(w.files()...)
 		}
 		if problems := second.problems(point); len(problems) > 0 {
 			t.Fatal(problems)
 		}
-		w.c.Objects.Before = nil
-		third := second.successor(1)
+		w.healStore()
+		third := second.successor(oneNode)
 		third.Boot()
-		third.expectRows("0a 1b 2x")
+		third.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"x"}})
 	}
 }
 
 func TestRestoredTopicHasItsTable(t *testing.T) {
-	for original, want := range map[string]string{"in use": "0a 1b", "deleted": "0a 1b 2c", "dropped": "0a 1b"} {
+	for original, want := range map[string]byOffset{
+		"in use":  {0: {"a"}, 1: {"b"}},
+		"deleted": {0: {"a"}, 1: {"b"}, 2: {"c"}},
+		"dropped": {0: {"a"}, 1: {"b"}},
+	} {
 		t.Run(original, func(t *testing.T) {
 			w := newTableWithHistory(t, cluster.MaxLevel)
 			point, dir := w.TakePoint().ID, w.table().Dir()
-			w.put(0, "c")
-			w.expectRows("0a 1b 2c")
+			w.put("c")
+			w.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}})
 			if original != "in use" {
 				w.deleteTopic()
 			}
@@ -372,10 +320,10 @@ func TestRestoredTopicHasItsTable(t *testing.T) {
 			if kept := original == "deleted"; (w.table().Dir() == dir) != kept || (deletion.Error == "") != kept {
 				t.Fatalf("%+v; deleting its point: %q", w.table(), deletion.Error)
 			}
-			w.c.Objects.Before = nil
+			w.healStore()
 			w.expectRows(want)
 			w.Send("restored", actortest.Epoch)
-			w.Await("the new row", func() bool { return len(w.rows()) == len(strings.Fields(want))+1 })
+			w.Await("the new row", func() bool { return len(w.rows()) == len(want.list())+1 })
 		})
 	}
 }

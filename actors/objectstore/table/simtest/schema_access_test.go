@@ -52,8 +52,7 @@ func TestTableWithSharedSchema(t *testing.T) {
 			if c.released {
 				level = cluster.Level5
 			}
-			var w fixture
-			actortest.AtLevel(level, func() { w = newTable(t, 1) })
+			w := newTableAtLevel(t, level)
 			w.c.Nodes[0].Crash()
 			actortest.SetOn(w.c.Nodes, "authorizer.class.name", config.StandardAuthorizer)
 			actortest.SetOn(w.c.Nodes, "super.users", acl.Anonymous)

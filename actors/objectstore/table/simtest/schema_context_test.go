@@ -14,13 +14,13 @@ import (
 // TestTableFindsSchemaContext: each context has a schema with id 1, as after imports. The payload is valid in all of them.
 func TestTableFindsSchemaContext(t *testing.T) {
 	for _, c := range []struct{ name, setting, key, column string }{
-		{"by the subjects", config.TableFormat + "=auto", `{"a":"x"}`, "a.value"},
-		{"a configured subject", config.TableSubject + "=other-value", `{"a":"x"}`, "a.other"},
-		{"a subject for values without an id", config.TableSubject + "=none", `{"a":"x"}`, "a.value"},
-		{"a configured context", config.ValidationContext + "=.values", `{"a":{"value":"x"}}`, "a.value"},
+		{name: "by the subjects", setting: config.TableFormat + "=auto", key: `{"a":"x"}`, column: "a.value"},
+		{name: "a configured subject", setting: config.TableSubject + "=other-value", key: `{"a":"x"}`, column: "a.other"},
+		{name: "a subject for values without an id", setting: config.TableSubject + "=none", key: `{"a":"x"}`, column: "a.value"},
+		{name: "a configured context", setting: config.ValidationContext + "=.values", key: `{"a":{"value":"x"}}`, column: "a.value"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w := newTable(t, 1)
+			w := newTable(t, oneNode)
 			w.SetConfigs("t", c.setting)
 			w.registerField("other-value", `{"type":"record","name":"S","fields":[{"name":"other","type":"string"}]}`)
 			w.registerField(":.values:t-value", `{"type":"record","name":"S","fields":[{"name":"value","type":"string"}]}`)
@@ -43,17 +43,25 @@ func TestTableKeepsValuesOfAmbiguousIDs(t *testing.T) {
 		column                        string
 		raw                           bool
 	}{
-		{"topic and record name", auto, "t-S", "t-value", nil, "a.other", false},
-		{"topic and record name in b", auto, "other-value", "t-S", nil, "a.other", true},
-		{"record name", auto, "S", "t-value", nil, "a.value", true},
-		{"another strategy", config.ValueStrategy + "=RecordNameStrategy", "S", "t-value", nil, "a.other", true},
-		{"the default context", config.ValidationContext + "=default", "S", "t-value", nil, "a.other", false},
-		{"a configured subject", config.TableSubject + "=S", "t-value", "S", nil, "a.other", false},
-		{"soft-deleted", auto, "other-value", "t-value", []string{""}, "a.value", false},
-		{"deleted", auto, "other-value", "t-value", []string{"", "?permanent=true"}, "a.other", true},
+		{name: "topic and record name", setting: auto,
+			inDefault: "t-S", inB: "t-value", column: "a.other"},
+		{name: "topic and record name in b", setting: auto,
+			inDefault: "other-value", inB: "t-S", column: "a.other", raw: true},
+		{name: "record name", setting: auto,
+			inDefault: "S", inB: "t-value", column: "a.value", raw: true},
+		{name: "another strategy", setting: config.ValueStrategy + "=RecordNameStrategy",
+			inDefault: "S", inB: "t-value", column: "a.other", raw: true},
+		{name: "the default context", setting: config.ValidationContext + "=default",
+			inDefault: "S", inB: "t-value", column: "a.other"},
+		{name: "a configured subject", setting: config.TableSubject + "=S",
+			inDefault: "t-value", inB: "S", column: "a.other"},
+		{name: "soft-deleted", setting: auto,
+			inDefault: "other-value", inB: "t-value", deletions: []string{""}, column: "a.value"},
+		{name: "deleted", setting: auto,
+			inDefault: "other-value", inB: "t-value", deletions: []string{"", "?permanent=true"}, column: "a.other", raw: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w := newTable(t, 1)
+			w := newTable(t, oneNode)
 			w.SetConfigs("t", c.setting)
 			w.registerField(c.inDefault, `{"type":"record","name":"S","fields":[{"name":"other","type":"string"}]}`)
 			id := w.registerField(":.b:"+c.inB, `{"type":"record","name":"S","fields":[{"name":"value","type":"string"}]}`)
@@ -77,8 +85,7 @@ func TestTableKeepsValuesOfAmbiguousIDs(t *testing.T) {
 }
 
 func TestReleasedTableKeepsDefaultContext(t *testing.T) {
-	var w fixture
-	actortest.AtLevel(cluster.Level5, func() { w = newTable(t, 1) })
+	w := newTableAtLevel(t, cluster.Level5)
 	w.registerField(":.b:t-value", `{"type":"record","name":"S","fields":[{"name":"value","type":"string"}]}`)
 	if row := w.rowOf(actortest.Framed(w.registerField("R", `"string"`), "\x02x")); len(row.Leaves["a"]) == 0 || row.Value == nil {
 		t.Errorf("want the column a and the raw value, got %+v", row)

@@ -1,9 +1,6 @@
 package simtest
 
 import (
-	"bytes"
-	"context"
-	"fmt"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -11,7 +8,6 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors"
 	"chronik/actors/actortest"
@@ -21,183 +17,32 @@ import (
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
 	"chronik/actors/objectstore"
-	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/iceberg"
-	"chronik/protocol/iceberg/datafile/datafiletest"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/protocol/must"
 )
 
-func TestMain(m *testing.M) { actortest.RunTests(m) }
-
-// fixture is a cluster with an object store. Its methods work on the topic "t" and on the first table.
-type fixture struct {
-	*actortest.Scene
-	t      *testing.T
-	c      *actortest.Cluster
-	client *actortest.Client
-}
-
-func fixtureOf(t *testing.T, s *actortest.Scene) fixture {
-	return fixture{Scene: s, t: t, c: s.Cluster(), client: s.Client()}
-}
-
-// prepareCluster returns a cluster that has not been started.
-func prepareCluster(t *testing.T, nodes int) fixture {
-	const seed = 1
-	return fixtureOf(t, actortest.NewScene(t, seed, nodes, nil, actortest.ObjectStoreURL))
-}
-
-// startCluster returns a running cluster without topics.
-func startCluster(t *testing.T, nodes int) fixture {
-	w := prepareCluster(t, nodes)
-	w.Boot()
-	w.AwaitWritable()
-	return w
-}
-
-// clone prepares a cluster from snapshots of the disks. Both clusters have the same prefix.
-func (w fixture) clone() fixture { return fixtureOf(w.t, w.Clone()) }
-
-// writableFiles lets a test commit a version, as another coordinator would.
-type writableFiles struct{ actortest.TableFiles }
-
-func (f writableFiles) Write(name string, data []byte) error {
-	return f.Store.Put(context.Background(), f.Dir+name, int64(len(data)), bytes.NewReader(data))
-}
-
-func newTable(t *testing.T, nodes int, configs ...string) fixture {
-	w := startCluster(t, nodes)
-	w.createTable(1, nodes, configs...)
-	return w
-}
-
-func (w fixture) createTable(partitions, factor int, configs ...string) {
-	all, created := map[string]string{config.TableEnable: "true", config.TableInterval: "500"}, false
-	for _, c := range configs {
-		name, value, _ := strings.Cut(c, "=")
-		all[name] = value
-	}
-	w.client.CreateTopicWith("t", int32(partitions), int16(factor), all, func() { created = true })
-	w.Await("the table", func() bool { return created && w.table() != nil && w.table().Version > 0 })
-}
-
-func (w fixture) table() *cluster.Table {
-	if im := w.Newest(); im != nil && len(im.Tables) > 0 {
-		return im.SortedTables()[0]
-	}
-	return nil
-}
-
-func (w fixture) put(partition int32, values ...string) {
-	w.t.Helper()
-	for _, value := range values {
-		w.putRecord(partition, batch.Record{Value: []byte(value)})
-	}
-}
-
-func (w fixture) putRecord(partition int32, record batch.Record) {
-	w.t.Helper()
-	if record.Timestamp == 0 {
-		record.Timestamp = kafka.Timestamp(actortest.Epoch.Add(w.c.Now).UnixMilli())
-	}
-	w.putBatch(partition, []batch.Record{record})
-}
-
-func (w fixture) putBatch(partition int32, records []batch.Record) {
-	w.t.Helper()
-	req := &kmsg.ProduceRequest{Version: 8, Acks: -1, TimeoutMillis: 3000, Topics: []kmsg.ProduceRequestTopic{{Topic: "t",
-		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition,
-			Records: batch.Build(batch.Params{Codec: batch.Zstd}, records)}}}}}
-	leader := func() string { addr, _ := w.LeaderOf(w.Newest().Topics["t"].Partitions[partition]); return addr }
-	w.Await("the topic", func() bool { return w.Newest() != nil && w.Newest().Topics["t"] != nil })
-	w.Ask(leader, req, func(r kmsg.Response) bool { return r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0 })
-}
-
-func (w fixture) rows() []datafiletest.Row {
-	w.t.Helper()
-	rows, err := actortest.TableRows(w.c.Objects.At(w.c.Nodes[0].Settings.ObjectStore), w.table())
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	return rows
-}
-
-// expectRows waits for rows such as "0a 1b", which are offsets and values, and checks that no more follow.
-func (w fixture) expectRows(want string) {
-	w.t.Helper()
-	w.Await("the rows "+want, func() bool { return w.table() != nil && w.table().Rows >= int64(len(strings.Fields(want))) })
-	w.c.RunFor(3 * time.Second)
-	var got []string
-	for _, row := range w.rows() {
-		got = append(got, fmt.Sprint(row.Offset, string(row.Value)))
-	}
-	slices.Sort(got)
-	if strings.Join(got, " ") != want {
-		w.t.Fatalf("the table has %q, expected %q; %+v", got, want, w.table())
-	}
-}
-
-func (w fixture) expectGaps(missed, diverged int64) {
-	w.t.Helper()
-	if p := w.table().Progress; p.Missed != missed || p.Diverged != diverged {
-		w.t.Fatalf("missed %d and diverged %d, expected %d and %d: %s", p.Missed, p.Diverged, missed, diverged, p.Gap)
-	}
-	w.ExpectCondition(health.TableGap, missed+diverged > 0)
-}
-
-func (w fixture) files() []string {
-	return actortest.StoredKeys(w.c.Objects.At(w.c.Nodes[0].Settings.ObjectStore), cluster.TablesDir)
-}
-
-func (w fixture) command(kind message.CommandKind, body []byte) {
-	n := w.RunningBroker().Handle.Node
-	n.Runtime.System.Root.Send(n.Metadata(), &message.MetaCommand{Kind: kind, Body: body, Deadline: n.Env.Clock.Now().Add(time.Minute)})
-	w.c.RunFor(time.Second)
-}
-
-func (w fixture) drop() {
-	w.command(message.CmdDropTable, must.JSON(message.DropTable{Topic: w.table().Topic, Home: w.table().Home, Generation: w.table().Generation}))
-}
-
-func (w fixture) deleteTopic() {
-	w.Ask(w.client.AnyBroker, &kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{"t"}, TimeoutMillis: 3000},
-		func(r kmsg.Response) bool { return r.(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode == 0 })
-}
-
-func (w fixture) logStart() int64 { return w.client.ReadLog("t", 0).Start }
-
-// failTables makes requests for tables fail.
-func (w fixture) failTables(err error, ops ...objectstore.Operation) {
-	w.c.Objects.Before = func(_ *actortest.Node, _ string, op objectstore.Operation, key string) error {
-		if strings.HasPrefix(key, cluster.TablesDir) && slices.Contains(ops, op) {
-			return err
-		}
-		return nil
-	}
-}
-
 func TestQuietTableCostsOnlyListings(t *testing.T) {
-	w := startCluster(t, 3)
+	w := startCluster(t, threeNodes)
 	w.CreateTiered("plain", 3)
 	w.Fill("plain", 1)
 	if slices.ContainsFunc(w.c.Nodes, func(n *actortest.Node) bool { return n.Handle.Node.Tables.Load() != nil }) {
 		t.Fatal("a cluster without tables runs their actor")
 	}
-	w.createTable(6, 3, config.TableInterval+"=60000", config.TableSnapshots+"=5000")
-	w.put(4, "a")
+	w.createTable(layout{partitions: 6, replicas: 3}, config.TableInterval+"=60000", config.TableSnapshots+"=5000")
+	w.putInPartition(4, "a")
 	w.c.RunFor(2 * time.Second)
 	if w.table().Rows != 1 {
 		t.Fatalf("the first row waits for the interval: %+v", w.table())
 	}
-	w.put(1, "b")
+	w.putInPartition(1, "b")
 	w.c.RunFor(50 * time.Second)
 	if w.table().Rows != 1 {
 		t.Fatal("the second row does not wait for the interval")
 	}
-	w.expectRows("0a 0b")
+	w.expectRows(byOffset{0: {"a", "b"}})
 	w.c.RunFor(70 * time.Second)
 	w.c.Objects.Before = func(_ *actortest.Node, _ string, op objectstore.Operation, key string) error {
 		if strings.HasPrefix(key, cluster.TablesDir) && op != objectstore.OpList { // sweeps look for missing files
@@ -209,9 +54,9 @@ func TestQuietTableCostsOnlyListings(t *testing.T) {
 }
 
 func TestTableOutlastsItsTopic(t *testing.T) {
-	w := newTable(t, 3, config.DeletionProtection+"=true")
-	w.put(0, "a", "b")
-	w.expectRows("0a 1b")
+	w := newTable(t, threeNodes, config.DeletionProtection+"=true")
+	w.put("a", "b")
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 	w.drop()
 	if w.table().Generation != 0 {
 		t.Fatal("a protected table was dropped")
@@ -221,10 +66,10 @@ func TestTableOutlastsItsTopic(t *testing.T) {
 	old := w.table().Dir()
 	w.failTables(objectstore.ErrUnavailable, objectstore.OpDelete) // until the next generation has files
 	w.drop()
-	w.expectRows("1b")
-	w.c.Objects.Before = nil
-	w.expectRows("1b")
-	w.expectGaps(0, 0)
+	w.expectRows(byOffset{1: {"b"}})
+	w.healStore()
+	w.expectRows(byOffset{1: {"b"}})
+	w.expectGaps(gaps{})
 	if left := actortest.StoredKeys(w.c.Objects.At(actortest.ObjectStoreURL), old); len(left) > 0 || w.table().Dropping {
 		t.Fatalf("the dropped table has left %q", left)
 	}
@@ -232,7 +77,7 @@ func TestTableOutlastsItsTopic(t *testing.T) {
 	w.deleteTopic()
 	w.RestartAll()
 	w.c.RunFor(20 * time.Second)
-	w.expectRows("1b")
+	w.expectRows(byOffset{1: {"b"}})
 	w.drop()
 	w.Await("the end of the table", func() bool { return w.table() == nil })
 	if files := w.files(); len(files) > 0 {
@@ -243,93 +88,85 @@ func TestTableOutlastsItsTopic(t *testing.T) {
 // TestTableHoldsRetention: a stalled table keeps its records, until the operator follows the advice.
 func TestTableHoldsRetention(t *testing.T) {
 	w := newRetainingCluster(t)
-	w.createTable(1, 1, "retention.bytes=0")
-	w.put(0, "a")
-	w.expectRows("0a")
+	w.createTable(layout{partitions: 1, replicas: 1}, "retention.bytes=0")
+	w.put("a")
+	w.expectRows(byOffset{0: {"a"}})
 	w.failTables(objectstore.ErrDenied, objectstore.OpPut)
-	w.put(0, "b", "c")
+	w.put("b", "c")
 	step := w.AwaitRemedy(health.TableStalled, remedy.FreezeTable)
 	w.c.RunFor(11 * time.Minute)
-	w.ExpectCondition(health.TableLagging, true)
+	w.expectReported(health.TableLagging)
 	if lag := w.c.Nodes[0].Handle.Node.Metrics.GetOrCreateGauge("chronik_table_lag_seconds", nil).Get(); lag < 660 || w.logStart() != 1 {
 		t.Fatalf("the lag is %v s, and the log starts at %d", lag, w.logStart())
 	}
 	w.SetConfigs(step.Args[0], step.Command...)
 	w.Await("retention", func() bool { return w.logStart() == 3 })
 	w.c.RunFor(10 * time.Second)
-	w.ExpectCondition(health.TableLagging, false)
-	w.ExpectCondition(health.TableStalled, false)
+	w.expectNotReported(health.TableLagging)
+	w.expectNotReported(health.TableStalled)
 
-	w.c.Objects.Before = nil
+	w.healStore()
 	w.SetConfigs("t", config.TableEnable+"=true")
-	w.put(0, "d")
-	w.expectRows("0a 3d")
-	w.expectGaps(2, 0)
-}
-
-func newRetainingCluster(t *testing.T) fixture {
-	w := prepareCluster(t, 1)
-	w.c.Nodes[0].Settings.Kafka["log.retention.check.interval.ms"] = "1000"
-	w.Boot()
-	w.AwaitWritable()
-	return w
+	w.put("d")
+	w.expectRows(byOffset{0: {"a"}, 3: {"d"}})
+	w.expectGaps(gaps{missed: 2})
 }
 
 func TestTableRetention(t *testing.T) {
-	w := newTable(t, 1, config.TableSnapshots+"=1000")
-	w.put(0, "a")
+	w := newTable(t, oneNode, config.TableSnapshots+"=1000")
+	w.put("a")
 	w.c.RunFor(time.Minute)
-	w.put(0, "b")
-	w.expectRows("0a 1b")
+	w.put("b")
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}})
 	w.SetConfigs("t", config.TableRetention+"=40000")
 	w.c.RunFor(time.Second)
-	w.expectRows("1b")
+	w.expectRows(byOffset{1: {"b"}})
 	w.Await("the expiry of a quiet table", func() bool {
 		return !slices.ContainsFunc(w.files(), func(key string) bool { return strings.HasSuffix(key, ".parquet") })
 	})
-	w.expectRows("")
+	w.expectRows(byOffset{})
 }
 
 // TestUnreadableTableStops: nothing is deleted while a file of any snapshot is missing or corrupt.
 func TestUnreadableTableStops(t *testing.T) {
 	for _, suffix := range []string{".json", ".avro"} {
 		t.Run(suffix, func(t *testing.T) {
-			w := newTable(t, 1)
-			w.put(0, "a")
-			w.expectRows("0a")
+			w := newTable(t, oneNode)
+			w.put("a")
+			w.expectRows(byOffset{0: {"a"}})
 			putBack := w.LoseObjects(slices.DeleteFunc(w.files(), func(key string) bool { return !strings.HasSuffix(key, suffix) })...)
 			files := w.files()
-			w.put(0, "b")
+			w.put("b")
 			w.AwaitRemedy(health.TableStalled, remedy.RepairTable)
 			if lost := slices.DeleteFunc(files, func(key string) bool { return slices.Contains(w.files(), key) }); len(lost) > 0 {
 				t.Fatalf("%q were deleted", lost)
 			}
 			putBack()
-			w.expectRows("0a 1b")
-			w.ExpectCondition(health.TableStalled, false)
+			w.expectRows(byOffset{0: {"a"}, 1: {"b"}})
+			w.expectNotReported(health.TableStalled)
 
 			for _, key := range w.files() {
 				if strings.HasSuffix(key, suffix) {
 					actortest.FlipStoredBit(t, w.c.Objects.At(actortest.ObjectStoreURL), key, 100)
 				}
 			}
-			w.put(0, "c")
+			w.put("c")
 			w.AwaitRemedy(health.TableStalled, remedy.RepairTable)
 			w.repairTable()
-			w.expectRows("0a 1b 2c")
-			w.ExpectCondition(health.TableStalled, false)
+			w.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}})
+			w.expectNotReported(health.TableStalled)
 		})
 	}
 }
 
 // TestLostDataFileStopsOnlyMerges: new records still reach the table, and the operator is told.
 func TestLostDataFileStopsOnlyMerges(t *testing.T) {
-	w := newTable(t, 1)
-	w.put(0, "a")
-	w.expectRows("0a")
+	w := newTable(t, oneNode)
+	w.put("a")
+	w.expectRows(byOffset{0: {"a"}})
 	putBack := w.LoseObjects(slices.DeleteFunc(w.files(), func(key string) bool { return !strings.HasSuffix(key, ".parquet") })...)
 	for range 40 {
-		w.put(0, "b")
+		w.put("b")
 		w.c.RunFor(1500 * time.Millisecond)
 	}
 	w.AwaitRemedy(health.TableStalled, remedy.RepairTable)
@@ -337,7 +174,7 @@ func TestLostDataFileStopsOnlyMerges(t *testing.T) {
 		t.Fatalf("%d rows", w.table().Rows)
 	}
 	putBack()
-	w.c.AwaitProblem(t, health.TableStalled, "")
+	w.awaitResolved(health.TableStalled)
 	w.Await("merges", func() bool { return w.table().Files < 10 })
 	if len(w.rows()) != 41 {
 		t.Fatalf("%d rows", len(w.rows()))
@@ -346,10 +183,10 @@ func TestLostDataFileStopsOnlyMerges(t *testing.T) {
 
 // TestStaleCommitIsRefused stands for a deposed coordinator and for a repeated command.
 func TestStaleCommitIsRefused(t *testing.T) {
-	w := newTable(t, 1)
+	w := newTable(t, oneNode)
 	stale := *w.table()
-	w.put(0, "a")
-	w.expectRows("0a")
+	w.put("a")
+	w.expectRows(byOffset{0: {"a"}})
 	want := w.table()
 	for _, c := range []message.TableCommit{{Version: stale.Version, Next: stale}, {Generation: 1, Version: want.Version, Next: stale}} {
 		w.failTables(objectstore.ErrUnavailable, objectstore.OpList) // adoption would undo the damage
@@ -377,26 +214,26 @@ func (deposedLeader) Receive(ctx actor.Context) {
 }
 
 func TestTableIgnoresDeposedLeader(t *testing.T) {
-	w := newTable(t, 1)
-	w.put(0, "a")
-	w.expectRows("0a")
+	w := newTable(t, oneNode)
+	w.put("a")
+	w.expectRows(byOffset{0: {"a"}})
 	n, group := w.c.Nodes[0].Handle.Node, w.Newest().Topics["t"].Partitions[0].Group
 	replica := n.View.Replica(group)
 	w.failTables(objectstore.ErrUnavailable, objectstore.OpList)
-	w.put(0, "b")
+	w.put("b")
 	n.View.SetReplica(group, n.Runtime.System.Root.Spawn(n.Runtime.Props(actors.KindReplica, func() actor.Actor { return deposedLeader{} })))
-	w.c.Objects.Before = nil
+	w.healStore()
 	w.c.RunFor(5 * time.Second)
 	n.View.SetReplica(group, replica)
-	w.expectRows("0a 1b")
-	w.expectGaps(0, 0)
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}})
+	w.expectGaps(gaps{})
 }
 
 // TestTableSweep: only an orphan of a committed version goes, after the delay, and not across a takeover.
 func TestTableSweep(t *testing.T) {
-	w := newTable(t, 1)
-	w.put(0, "a")
-	w.expectRows("0a")
+	w := newTable(t, oneNode)
+	w.put("a")
+	w.expectRows(byOffset{0: {"a"}})
 	dir, version := w.table().Dir(), w.table().Version
 	orphan := dir + iceberg.DataFileName(version, w.c.Rand)
 	others := []string{dir + iceberg.DataFileName(version+1, w.c.Rand), dir + "000000000001-notes.txt", dir + "metadata/1.metadata.json"}
@@ -424,7 +261,7 @@ func TestTableSweep(t *testing.T) {
 
 // TestTableWaitsForRegistry: only the registry's answer makes a row bad, and a new schema adds columns.
 func TestTableWaitsForRegistry(t *testing.T) {
-	w := startCluster(t, 3)
+	w := startCluster(t, threeNodes)
 	register := func(field string) int32 {
 		s, err := w.AskRegistry(w.c.Nodes[0], "POST", "/subjects/"+field+"/versions",
 			`{"type":"record","name":"R","fields":[{"name":"`+field+`","type":"int"}]}`)
@@ -434,14 +271,14 @@ func TestTableWaitsForRegistry(t *testing.T) {
 		return s.ID
 	}
 	first, second := register("a"), register("b")
-	w.createTable(1, 3)
+	w.createTable(layout{partitions: 1, replicas: 3})
 	registries := map[*actortest.Node]*actor.PID{}
 	for _, n := range w.c.Nodes {
 		registries[n], n.Handle.Node.Registry = n.Handle.Node.Registry, nil
 	}
-	w.put(0, "text", string(actortest.Framed(first, "\x02")), string(actortest.Framed(second, "\x04")), string(actortest.Framed(second+1, "\x06")))
-	w.c.AwaitProblem(t, health.TableStalled, "cannot look up its schema")
-	w.expectRows("0text")
+	w.put("text", string(actortest.Framed(first, "\x02")), string(actortest.Framed(second, "\x04")), string(actortest.Framed(second+1, "\x06")))
+	w.awaitProblem(health.TableStalled, "cannot look up its schema")
+	w.expectRows(byOffset{0: {"text"}})
 	for n, registry := range registries {
 		n.Handle.Node.Registry = registry
 	}
@@ -458,7 +295,7 @@ func TestQuietPartitionsLeaveFewFiles(t *testing.T) {
 	suite.Require(t, suite.Extended)
 	const partitions = 1000
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(6 << 30)) // the usual heap is too small for this cluster
-	w := prepareCluster(t, 3)
+	w := prepareCluster(t, threeNodes)
 	for _, n := range w.c.Nodes {
 		for _, name := range []string{"remote.log.manager.task.interval.ms", "object.store.sweep.interval.ms", "object.store.delete.delay.ms"} {
 			delete(n.Settings.Kafka, name)
@@ -471,10 +308,10 @@ func TestQuietPartitionsLeaveFewFiles(t *testing.T) {
 	k.SnapshotEvery = 100
 	w.c.OnEvent = nil
 	w.Boot()
-	w.createTable(partitions, 3, config.TableInterval+"=1000", config.TableSnapshots+"=360000", "segment.ms=604800000")
+	w.createTable(layout{partitions: partitions, replicas: 3}, config.TableInterval+"=1000", config.TableSnapshots+"=360000", "segment.ms=604800000")
 	sent, most := 0, int64(0)
 	for end := w.c.Now + 1440*1100*time.Millisecond; w.c.Now < end; sent++ { // a round itself takes about 100 ms
-		w.put(int32(w.c.Rand.IntN(partitions)), "v")
+		w.putInPartition(int32(w.c.Rand.IntN(partitions)), "v")
 		most = max(most, w.table().Files)
 	}
 	w.Await("the last rows", func() bool { return w.table().Rows == int64(sent) })

@@ -22,30 +22,34 @@ func TestTableAfterTakeOver(t *testing.T) {
 	for restarts := range 3 { // the original ends in an earlier, the same or a later epoch than the copy
 		for _, own := range [][]string{{"x"}, {"x", "y", "z"}} {
 			t.Run(fmt.Sprint(restarts, own), func(t *testing.T) {
-				w := newTable(t, 1)
-				w.put(0, "a")
-				w.expectRows("0a")
+				w := newTable(t, oneNode)
+				w.put("a")
+				w.expectRows(byOffset{0: {"a"}})
 				w.failTables(objectstore.ErrUnavailable, objectstore.OpList)
-				w.put(0, "b") // both have it, but the copy's table does not
+				w.put("b") // both have it, but the copy's table does not
 				w.c.RunFor(time.Second)
 				next := w.clone()
-				w.c.Objects.Before = nil
+				w.healStore()
 				for range restarts {
 					w.RestartAll()
 					w.c.RunFor(3 * time.Second)
 				}
-				w.put(0, "c", "d")
-				w.expectRows("0a 1b 2c 3d")
+				w.put("c", "d")
+				w.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}, 3: {"d"}})
 				files := w.files()
 				next.Boot()
-				next.put(0, own...)
+				next.put(own...)
 				actortest.RunTogether(next)
 				if !slices.Equal(w.files(), files) {
 					t.Fatal("the fenced copy has changed the table")
 				}
 				next.AlterFence(message.FenceTakeOver)
-				next.expectRows(map[int]string{1: "0a 1b 2c 2x 3d", 3: "0a 1b 2c 2x 3d 3y 4z"}[len(own)])
-				next.expectGaps(0, 2)
+				want := byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}, 3: {"d"}}
+				for i, value := range own {
+					want = want.with(2+i, value)
+				}
+				next.expectRows(want)
+				next.expectGaps(gaps{diverged: 2})
 			})
 		}
 	}
@@ -54,19 +58,22 @@ func TestTableAfterTakeOver(t *testing.T) {
 func TestTransactionOpenAcrossATakeOver(t *testing.T) {
 	for _, c := range []struct {
 		originalCommits, copyCommits bool
-		before, after                string
+		before, after                byOffset
 	}{
-		{false, true, "0a 2b", "0a 1o 2b 2b 4x"},
-		{false, false, "0a 2b", "0a 2b 4x"},
-		{true, true, "0a 1o 2b", "0a 1o 2b 4x"},
+		{copyCommits: true, before: byOffset{0: {"a"}, 2: {"b"}},
+			after: byOffset{0: {"a"}, 1: {"o"}, 2: {"b", "b"}, 4: {"x"}}},
+		{before: byOffset{0: {"a"}, 2: {"b"}},
+			after: byOffset{0: {"a"}, 2: {"b"}, 4: {"x"}}},
+		{originalCommits: true, copyCommits: true, before: byOffset{0: {"a"}, 1: {"o"}, 2: {"b"}},
+			after: byOffset{0: {"a"}, 1: {"o"}, 2: {"b"}, 4: {"x"}}},
 	} {
 		for _, endsFirst := range []bool{true, false} {
 			t.Run(fmt.Sprint(c.originalCommits, c.copyCommits, endsFirst), func(t *testing.T) {
-				w := newTable(t, 1)
-				w.put(0, "a")
+				w := newTable(t, oneNode)
+				w.put("a")
 				end := w.beginTransaction("o")
-				w.put(0, "b")
-				w.expectRows("0a")
+				w.put("b")
+				w.expectRows(byOffset{0: {"a"}})
 				w.c.RunFor(time.Second)
 				next := w.clone()
 				end(w, c.originalCommits)
@@ -83,7 +90,7 @@ func TestTransactionOpenAcrossATakeOver(t *testing.T) {
 					end(next, c.copyCommits)
 				}
 				next.c.RunFor(time.Second)
-				next.put(0, "x")
+				next.put("x")
 				next.expectRows(c.after)
 			})
 		}
@@ -92,59 +99,62 @@ func TestTransactionOpenAcrossATakeOver(t *testing.T) {
 
 // A second transaction keeps the original's table from reaching the first one's marker, so the position fits both logs.
 func TestTwoTransactionsOpenAcrossATakeOver(t *testing.T) {
-	w := newTable(t, 1)
-	w.put(0, "a")
+	w := newTable(t, oneNode)
+	w.put("a")
 	endFirst := w.beginTransaction("o")
-	w.put(0, "b")
+	w.put("b")
 	endSecond := w.beginTransaction("q")
-	w.expectRows("0a")
+	w.expectRows(byOffset{0: {"a"}})
 	w.c.RunFor(time.Second)
 	next := w.clone()
-	endFirst(w, false)
-	w.expectRows("0a 2b")
+	endFirst(w, abort)
+	w.expectRows(byOffset{0: {"a"}, 2: {"b"}})
 	next.Boot()
-	endFirst(next, true)
-	endSecond(next, true)
+	endFirst(next, commit)
+	endSecond(next, commit)
 	actortest.RunTogether(next)
 	next.AlterFence(message.FenceTakeOver)
-	next.expectRows("0a 1o 2b 2b 3q")
+	next.expectRows(byOffset{0: {"a"}, 1: {"o"}, 2: {"b", "b"}, 3: {"q"}})
 }
 
 // An open transaction keeps the adopted position from being checked before the restore point is taken.
 func TestRestoreOfAnUncheckedPosition(t *testing.T) {
 	for _, what := range []string{"cluster", "topic"} {
 		t.Run(what, func(t *testing.T) {
-			w := newTable(t, 1)
-			w.put(0, "a")
+			w := newTable(t, oneNode)
+			w.put("a")
 			endFirst := w.beginTransaction("o")
-			w.put(0, "b")
+			w.put("b")
 			endSecond := w.beginTransaction("q")
-			w.expectRows("0a")
+			w.expectRows(byOffset{0: {"a"}})
 			w.c.RunFor(time.Second)
 			next := w.clone()
-			endFirst(w, false)
-			endSecond(w, false)
+			endFirst(w, abort)
+			endSecond(w, abort)
 			w.Await("both markers", func() bool { return w.table().Progress.Positions[0].Next == 6 })
 			next.Boot()
-			endFirst(next, true)
+			endFirst(next, commit)
 			actortest.RunTogether(next)
 			next.AlterFence(message.FenceTakeOver)
-			next.expectRows("0a 2b")
+			next.expectRows(byOffset{0: {"a"}, 2: {"b"}})
 			if unread, _ := next.table().Unread([]cluster.LogBounds{{End: 5}}); unread != 4 {
 				t.Errorf("%d offsets count as unread, want 4", unread)
 			}
 			next.TakePoint()
 			if what == "cluster" {
-				next = next.successor(1)
+				next = next.successor(oneNode)
 				next.Boot()
 			} else {
 				next.deleteTopic()
 				next.RestoreTopic("t", "t", time.Time{})
 			}
-			next.expectRows("0a 1o 2b 2b")
+			next.expectRows(byOffset{0: {"a"}, 1: {"o"}, 2: {"b", "b"}})
 		})
 	}
 }
+
+// The outcomes of a transaction.
+const commit, abort = true, false
 
 // beginTransaction writes a record to t-0. The result ends the transaction, here or in a copy.
 func (w fixture) beginTransaction(value string) func(in fixture, commit bool) {
@@ -175,22 +185,22 @@ func (w fixture) beginTransaction(value string) func(in fixture, commit bool) {
 
 // TestTableAfterRecover: the survivor's metadata and log are both older than the table.
 func TestTableAfterRecover(t *testing.T) {
-	w := newTable(t, 3)
-	w.put(0, "a")
-	w.expectRows("0a")
+	w := newTable(t, threeNodes)
+	w.put("a")
+	w.expectRows(byOffset{0: {"a"}})
 	survivor := w.c.Nodes[0]
 	survivor.Leave()
-	w.put(0, "b", "c")
-	w.expectRows("0a 1b 2c")
+	w.put("b", "c")
+	w.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}})
 	for _, n := range w.c.Nodes {
 		n.Leave()
 	}
 	actortest.RecoverWithPowerCuts(t, survivor)
 	survivor.Return()
-	w.put(0, "x", "y", "z")
+	w.put("x", "y", "z")
 	w.AlterFence(message.FenceTakeOver)
-	w.expectRows("0a 1b 1x 2c 2y 3z")
-	w.expectGaps(0, 2)
+	w.expectRows(byOffset{0: {"a"}, 1: {"b", "x"}, 2: {"c", "y"}, 3: {"z"}})
+	w.expectGaps(gaps{diverged: 2})
 }
 
 // Both copies write in the same epoch. That recover then skips epochs does not make their logs equal.
@@ -201,14 +211,14 @@ func TestTableAfterRecoverOfACopy(t *testing.T) {
 }
 
 func recoverCopyWithTable(t *testing.T, originalTime, copyTime kafka.Timestamp) {
-	w := newTable(t, 3)
-	w.put(0, "a")
-	w.expectRows("0a")
+	w := newTable(t, threeNodes)
+	w.put("a")
+	w.expectRows(byOffset{0: {"a"}})
 	w.c.RunFor(time.Second)
 	original, next := w.clone(), w.clone()
 	original.Boot()
 	original.putAt(originalTime, "bc")
-	original.expectRows("0a 1b 2c")
+	original.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}})
 	next.Boot()
 	next.putAt(copyTime, "x")
 	survivor := next.c.Nodes[0]
@@ -220,7 +230,7 @@ func recoverCopyWithTable(t *testing.T, originalTime, copyTime kafka.Timestamp) 
 	survivor.Return()
 	actortest.RunTogether(next)
 	next.AlterFence(message.FenceTakeOver)
-	next.expectRows("0a 1b 1x 2c")
+	next.expectRows(byOffset{0: {"a"}, 1: {"b", "x"}, 2: {"c"}})
 }
 
 // Snapshots of running machines part without an election. Two runs with one seed stand in for them.
@@ -229,16 +239,16 @@ func TestTableAfterTakeOverByALiveSnapshot(t *testing.T) {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
 			run := func() fixture {
 				w := newTable(t, nodes)
-				w.put(0, "a")
-				w.expectRows("0a")
+				w.put("a")
+				w.expectRows(byOffset{0: {"a"}})
 				return w
 			}
 			original, live := run(), run()
-			original.put(0, "b", "c")
-			original.expectRows("0a 1b 2c")
+			original.put("b", "c")
+			original.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"c"}})
 			live.failTables(objectstore.ErrUnavailable, objectstore.OpList)
 			live.c.RunFor(time.Second)
-			live.put(0, "x")
+			live.put("x")
 			live.c.RunFor(time.Second)
 			live.c.Objects = original.c.Objects
 			next := live.clone()
@@ -249,33 +259,36 @@ func TestTableAfterTakeOverByALiveSnapshot(t *testing.T) {
 			next.AlterFence(message.FenceDetach)
 			actortest.RunTogether(next)
 			next.AlterFence(message.FenceTakeOver)
-			next.expectRows("0a 1b 1x 2c")
+			next.expectRows(byOffset{0: {"a"}, 1: {"b", "x"}, 2: {"c"}})
 		})
 	}
 }
 
 // The shared log ends in batches without rows, in an epoch that the copy's table has not read.
 func TestTableAfterRecoverBehindAMarker(t *testing.T) {
-	for commit, rows := range map[bool]string{true: "0a 1b 2o 4c", false: "0a 1b 4c"} {
-		t.Run(fmt.Sprint(commit), func(t *testing.T) {
-			w := newTable(t, 3)
-			w.put(0, "a")
-			w.expectRows("0a")
+	for outcome, rows := range map[bool]byOffset{
+		commit: {0: {"a"}, 1: {"b"}, 2: {"o"}, 4: {"c"}},
+		abort:  {0: {"a"}, 1: {"b"}, 4: {"c"}},
+	} {
+		t.Run(fmt.Sprint(outcome), func(t *testing.T) {
+			w := newTable(t, threeNodes)
+			w.put("a")
+			w.expectRows(byOffset{0: {"a"}})
 			w.failTables(objectstore.ErrUnavailable, objectstore.OpList)
 			w.RestartAll()
-			w.put(0, "b")
-			w.beginTransaction("o")(w, commit)
+			w.put("b")
+			w.beginTransaction("o")(w, outcome)
 			w.c.RunFor(time.Second)
 			next := w.clone()
-			w.c.Objects.Before = nil
-			w.put(0, "c")
+			w.healStore()
+			w.put("c")
 			w.expectRows(rows)
 			actortest.RecoverWithPowerCuts(t, next.c.Nodes[0])
 			next.c.Nodes[0].Return()
-			next.put(0, "x")
+			next.put("x")
 			actortest.RunTogether(next)
 			next.AlterFence(message.FenceTakeOver)
-			next.expectRows(rows + " 4x")
+			next.expectRows(rows.with(4, "x"))
 		})
 	}
 }
@@ -284,9 +297,9 @@ func TestTableAfterRecoverBehindAMarker(t *testing.T) {
 func TestTableFarBehindAtATakeOver(t *testing.T) {
 	for _, originalCommits := range []bool{true, false} {
 		t.Run(fmt.Sprint(originalCommits), func(t *testing.T) {
-			w := newTable(t, 1)
-			w.put(0, "a")
-			w.expectRows("0a")
+			w := newTable(t, oneNode)
+			w.put("a")
+			w.expectRows(byOffset{0: {"a"}})
 			w.failTables(objectstore.ErrUnavailable, objectstore.OpList)
 			key := make([]byte, 600<<10) // one record to a read
 			_, _ = rand.NewChaCha8([32]byte{}).Read(key)
@@ -296,11 +309,11 @@ func TestTableFarBehindAtATakeOver(t *testing.T) {
 			end := w.beginTransaction("o")
 			w.c.RunFor(time.Second)
 			next := w.clone()
-			w.c.Objects.Before = nil
+			w.healStore()
 			end(w, originalCommits)
 			w.Await("the marker", func() bool { return w.table().Progress.Positions[0].Next == 9 })
 			next.Boot()
-			end(next, true)
+			end(next, commit)
 			actortest.RunTogether(next)
 			next.SlowTableReads(8 * time.Second)
 			next.AlterFence(message.FenceTakeOver)
@@ -308,7 +321,7 @@ func TestTableFarBehindAtATakeOver(t *testing.T) {
 				p := next.table().Progress.Positions[0]
 				return p.Next == 9 && !p.Adopted
 			})
-			next.expectRows("0a 1b 2b 3b 4b 5b 6b 7o")
+			next.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"b"}, 3: {"b"}, 4: {"b"}, 5: {"b"}, 6: {"b"}, 7: {"o"}})
 		})
 	}
 }
