@@ -15,6 +15,7 @@
 //	produce.go      writing records; record_errors.go gets the broker's reason for a refusal
 //	consume.go      reading records, alone or in a group; fetch_limiter.go bounds its memory, topic_watch.go finds outages
 //	timestamps.go   records with timestamps after the year 2262
+//	batch_producer.go  sends the batches that timestamps.go and transaction_writer.go build
 //	group.go        list, describe and delete groups of all types
 //	lag.go          a group's offsets and lag
 //	reset.go        planning and applying an offset reset; reset_undo.go undoes it, reset_file.go reads offsets from CSV

@@ -13,18 +13,14 @@ import (
 // GapEnd returns the end of the range from offset on that provably contains no batch, or offset itself if there is no proof.
 // The proof is the next batch's base offset or, at the end of the log, the leader's LogTail response.
 func (svc *RecordService) GapEnd(ctx context.Context, t kadm.TopicDetail, partition int32, offset int64) (int64, error) {
-	leader := t.Partitions[partition].Leader
-	fetched, err := svc.FetchAt(ctx, leader, Fetch{Topic: t, Partitions: []int32{partition},
-		Offsets: map[int32]int64{partition: offset}, MaxBytes: 1, PartitionBytes: 1})
+	p, err := svc.fetchOne(ctx, t, partition, offset, 1, false)
 	if err != nil {
 		return offset, err
 	}
-	for _, p := range fetched {
-		for h := range batch.Split(p.RecordBatches) {
-			return max(offset, int64(h.BaseOffset)), nil
-		}
+	for h := range batch.Split(p.RecordBatches) {
+		return max(offset, int64(h.BaseOffset)), nil
 	}
-	tail, err := extension.Do(ctx, svc.client.toNode(leader), admincall.LogTail,
+	tail, err := extension.Do(ctx, svc.client.toNode(t.Partitions[partition].Leader), admincall.LogTail,
 		admincall.LogTailRequest{Topic: t.Topic, Partition: partition, Offset: offset})
 	if err != nil || !tail.Empty {
 		return offset, err

@@ -252,13 +252,9 @@ const currentFormat = 2
 // formatAt returns the magic byte of the batch at an offset, which all formats have in the same place.
 func (svc *LinkService) formatAt(ctx context.Context, t kadm.TopicDetail, partition int32, offset int64) (int8, error) {
 	const magicAt = 16
-	fetched, err := svc.client.Records.FetchAt(ctx, t.Partitions[partition].Leader, Fetch{Topic: t, Partitions: []int32{partition},
-		Offsets: map[int32]int64{partition: offset}, MaxBytes: 1, PartitionBytes: 1})
-	for _, p := range fetched {
-		if len(p.RecordBatches) > magicAt {
-			return int8(p.RecordBatches[magicAt]), nil
-		}
-		err = cmp.Or(err, kerr.ErrorForCode(p.ErrorCode))
+	p, err := svc.client.Records.fetchOne(ctx, t, partition, offset, 1, false)
+	if len(p.RecordBatches) > magicAt {
+		return int8(p.RecordBatches[magicAt]), nil
 	}
 	return currentFormat, err
 }

@@ -209,9 +209,7 @@ func (k *mirrorCheck) retrying(side string, read logdiff.Log) logdiff.Log {
 				return false, err
 			}
 			cause = err
-			if t, err := k.client.topic(ctx, k.Topic); err == nil {
-				k.topic = t
-			}
+			refreshLeaders(ctx, k.client, &k.topic)
 			_, refused := errors.AsType[*kerr.Error](err)
 			return kerr.IsRetriable(err) || (!refused && Transient(err)), err
 		})
@@ -267,28 +265,10 @@ func (k *mirrorCheck) readSource(ctx context.Context, offset int64, records bool
 }
 
 func (k *mirrorCheck) readMirror(ctx context.Context, offset int64, records bool) (chunk message.LogChunk, err error) {
-	if k.leader() < 0 {
-		return chunk, kerr.LeaderNotAvailable
-	}
-	fetched, err := k.client.undelayed().Records.FetchAt(ctx, k.leader(), Fetch{Topic: k.topic, Partitions: []int32{k.Partition},
-		Offsets: map[int32]int64{k.Partition: offset}, MaxBytes: logdiff.FetchBytes,
-		PartitionBytes: logdiff.FetchBytes, Committed: records})
-	switch {
-	case err != nil:
-	case len(fetched) != 1:
-		err = fmt.Errorf("the response has %d partitions", len(fetched))
-	case fetched[0].ErrorCode == kerr.OffsetOutOfRange.Code:
+	req := message.LinkReadRequest{Partition: k.Partition, Offset: offset, Records: records, CRC: k.crc}
+	chunk, err = k.client.undelayed().Records.readChunk(ctx, k.topic, req, logdiff.FetchBytes, records)
+	if errors.Is(err, kerr.OffsetOutOfRange) {
 		chunk, err = k.mirrorBounds(ctx, offset)
-	case fetched[0].ErrorCode != 0:
-		err = kerr.ErrorForCode(fetched[0].ErrorCode)
-	default:
-		chunk, err = logdiff.ChunkFor(&fetched[0], message.LinkReadRequest{Offset: offset, Records: records, CRC: k.crc})
-		if err != nil {
-			return chunk, fail(ErrConflict, "%v", err)
-		}
-		if stalled(chunk, offset, records) {
-			chunk.Next, err = k.client.undelayed().Records.GapEnd(ctx, k.topic, k.Partition, offset)
-		}
 	}
 	chunk.Partitions = len(k.topic.Partitions)
 	return chunk, err

@@ -6,15 +6,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/link/logdiff"
+	"chronik/actors/message"
 	"chronik/protocol/batch"
-	"chronik/protocol/kafka"
 )
 
 const (
@@ -91,19 +92,20 @@ func (r *logReader) load(ctx context.Context, partition int32, from int64) error
 	defer cancel()
 	r.page, r.partition = nil, partition
 	r.from, r.next = from, from
-	var fetched *kmsg.FetchResponseTopicPartition
-	err := Retry(ctx, retryInterval, func() (_ bool, err error) {
-		fetched, err = r.fetch(ctx)
-		if transient(err) {
-			if t, err := r.client.topic(ctx, r.topic.Topic); err == nil && t.ID == r.topic.ID {
-				r.topic = t
-			}
+	req := message.LinkReadRequest{Partition: partition, Offset: from, Records: true}
+	err := Retry(ctx, retryInterval, func() (bool, error) {
+		chunk, err := r.client.Records.readChunk(ctx, r.topic, req, readerFetchBytes, r.committed)
+		switch {
+		case err == nil && chunk.Next > from:
+			return false, r.decode(chunk)
+		case err == nil:
+			err = errEmptyFetch
+		case !transient(err), errors.Is(err, ErrConflict):
+			return false, err
 		}
-		return transient(err), err
+		refreshLeaders(ctx, r.client, &r.topic)
+		return true, err
 	})
-	if err == nil && hasBatches(*fetched) {
-		err = r.decode(fetched)
-	}
 	if err != nil {
 		r.next = from
 		return fmt.Errorf("cannot read offset %d of %s: %w", from, TopicPartition{r.topic.Topic, partition}, err)
@@ -114,41 +116,11 @@ func (r *logReader) load(ctx context.Context, partition int32, from int64) error
 // errEmptyFetch reports an empty response at an offset that is not a proven gap. It is retried.
 var errEmptyFetch = errors.New("the leader sent no records, perhaps for lack of memory; try again")
 
-// fetch returns the batches from the page's first offset on, or extends the page over a proven gap.
-func (r *logReader) fetch(ctx context.Context) (*kmsg.FetchResponseTopicPartition, error) {
-	leader := r.topic.Partitions[r.partition].Leader
-	if leader < 0 {
-		return nil, kerr.LeaderNotAvailable
-	}
-	results, err := r.client.Records.FetchAt(ctx, leader, Fetch{
-		Topic: r.topic, Partitions: []int32{r.partition}, Committed: r.committed,
-		Offsets: map[int32]int64{r.partition: r.from}, MaxBytes: readerFetchBytes, PartitionBytes: readerFetchBytes})
-	if err != nil || len(results) != 1 {
-		return nil, cmp.Or[error](err, kerr.UnknownServerError)
-	}
-	p := &results[0]
-	if p.ErrorCode != 0 || hasBatches(*p) {
-		return p, kerr.ErrorForCode(p.ErrorCode)
-	}
-	r.next, err = r.client.Records.GapEnd(ctx, r.topic, r.partition, r.from)
-	switch {
-	case r.next > r.from:
-		return p, nil
-	case err != nil && !errors.Is(err, kerr.UnsupportedVersion):
-		return nil, err
-	}
-	return nil, errEmptyFetch
-}
-
-func (r *logReader) decode(p *kmsg.FetchResponseTopicPartition) error {
-	var filter batch.AbortFilter
-	for _, a := range p.AbortedTransactions {
-		filter.Add(kafka.ProducerID(a.ProducerID), kafka.Offset(a.FirstOffset))
-	}
+func (r *logReader) decode(chunk message.LogChunk) error {
 	size := 0
-	for h, raw := range batch.Split(p.RecordBatches) {
-		if aborted := filter.Aborted(&h, raw); !aborted && !h.Control() {
-			for record, err := range batch.SmallRecords(raw, largestReadRecord) {
+	for b := range batchesOf(chunk) {
+		if !b.aborted && !b.Control() {
+			for record, err := range batch.SmallRecords(b.raw, largestReadRecord) {
 				if err != nil {
 					return err
 				}
@@ -162,12 +134,51 @@ func (r *logReader) decode(p *kmsg.FetchResponseTopicPartition) error {
 				}
 			}
 		}
-		r.next = max(r.next, int64(h.NextOffset()))
 	}
-	if r.next == r.from {
-		return kerr.CorruptMessage
-	}
+	r.next = max(r.next, chunk.Next)
 	return nil
+}
+
+// readChunk fetches once, checks the CRCs, and skips a proven gap. A corrupt first batch is an ErrConflict.
+func (svc *RecordService) readChunk(ctx context.Context, t kadm.TopicDetail, req message.LinkReadRequest, maxBytes int32, committed bool,
+) (chunk message.LogChunk, err error) {
+	p, err := svc.fetchOne(ctx, t, req.Partition, req.Offset, maxBytes, committed)
+	if err != nil {
+		return chunk, err
+	}
+	chunk, err = logdiff.ChunkFor(&p, req)
+	if err != nil {
+		return chunk, fail(ErrConflict, "%v", err)
+	}
+	if stalled(chunk, req.Offset, committed) {
+		chunk.Next, err = svc.GapEnd(ctx, t, req.Partition, req.Offset)
+	}
+	if errors.Is(err, kerr.UnsupportedVersion) { // Kafka cannot prove a gap, so the caller must retry
+		return chunk, nil
+	}
+	return chunk, err
+}
+
+// storedBatch is a batch read from the log. It shares the memory of its chunk.
+type storedBatch struct {
+	batch.Header
+	raw     []byte
+	aborted bool
+}
+
+// batchesOf yields a chunk's batches, and marks those of aborted transactions.
+func batchesOf(chunk message.LogChunk) iter.Seq[*storedBatch] {
+	return func(yield func(*storedBatch) bool) {
+		var filter batch.AbortFilter
+		for _, a := range chunk.Aborted {
+			filter.Add(a.Producer, a.First)
+		}
+		for h, raw := range batch.Split(chunk.Batches) {
+			if !yield(&storedBatch{h, raw, filter.Aborted(&h, raw)}) {
+				return
+			}
+		}
+	}
 }
 
 func cloneRecord(r batch.Record) batch.Record {

@@ -229,35 +229,19 @@ func (svc *RecordService) peek(ctx context.Context, t kadm.TopicDetail, partitio
 		opts.IsolationLevel = kgo.ReadCommitted()
 	}
 	for from < end {
-		if d, ok := t.Partitions[partition]; !ok || d.Leader < 0 {
-			return nil, kerr.LeaderNotAvailable
-		}
-		rp := kmsg.NewFetchRequestTopicPartition()
-		rp.Partition = partition
-		rp.FetchOffset = from
-		rp.PartitionMaxBytes = 16 << 10
-		req := kmsg.NewPtrFetchRequest()
-		req.IsolationLevel = isolation
-		req.Topics = []kmsg.FetchRequestTopic{
-			{Topic: t.Topic, TopicID: t.ID, Partitions: []kmsg.FetchRequestTopicPartition{rp}}}
-		resp, err := req.RequestWith(ctx, svc.client.kafka.Broker(int(t.Partitions[partition].Leader)))
+		raw, err := svc.fetchOne(ctx, t, partition, from, 16<<10, isolation == readCommitted)
 		if err != nil {
 			return nil, err
 		}
-		if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-			return nil, cmp.Or[error](kerr.ErrorForCode(resp.ErrorCode), kerr.UnknownServerError)
-		}
 		opts.Offset = from
-		raw := &resp.Topics[0].Partitions[0]
-		fetched, next := kgo.ProcessFetchPartition(opts, raw, kgo.DefaultDecompressor(), nil)
+		fetched, next := kgo.ProcessFetchPartition(opts, &raw, kgo.DefaultDecompressor(), nil)
 		switch {
 		case fetched.Err != nil:
 			return nil, fetched.Err
 		case len(fetched.Records) > 0 && fetched.Records[0].Offset < end:
 			restoreTimestamps(fetched.Records[:1], raw.RecordBatches)
 			return fetched.Records[0], nil
-		case next <= from && (raw.HighWatermark < end || resp.ThrottleMillis > 0 ||
-			(isolation == readCommitted && raw.LastStableOffset < end)):
+		case next <= from && (raw.HighWatermark < end || (isolation == readCommitted && raw.LastStableOffset < end)):
 			return nil, kerr.OffsetNotAvailable
 		case next <= from:
 			again, err := svc.awaitTiered(ctx, TopicPartition{t.Topic, partition}, from)

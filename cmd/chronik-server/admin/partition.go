@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -68,6 +69,35 @@ func (svc *RecordService) FetchAt(ctx context.Context, leader int32, f Fetch) (o
 		if resp.ThrottleMillis == 0 || resp.ErrorCode != 0 || slices.ContainsFunc(out, hasBatches) {
 			return out, kerr.ErrorForCode(resp.ErrorCode)
 		}
+	}
+}
+
+// fetchOne is FetchAt for one partition. The partition's error code becomes the error.
+func (svc *RecordService) fetchOne(ctx context.Context, t kadm.TopicDetail, partition int32, offset int64, maxBytes int32, committed bool,
+) (p kmsg.FetchResponseTopicPartition, err error) {
+	leader, err := partitionLeader(t, partition)
+	if err != nil {
+		return p, err
+	}
+	all, err := svc.FetchAt(ctx, leader, Fetch{Topic: t, Partitions: []int32{partition}, Offsets: map[int32]int64{partition: offset},
+		MaxBytes: maxBytes, PartitionBytes: maxBytes, Committed: committed})
+	if err != nil || len(all) != 1 {
+		return p, cmp.Or[error](err, kerr.UnknownServerError)
+	}
+	return all[0], kerr.ErrorForCode(all[0].ErrorCode)
+}
+
+func partitionLeader(t kadm.TopicDetail, partition int32) (int32, error) {
+	if p, ok := t.Partitions[partition]; ok && p.Leader >= 0 {
+		return p.Leader, nil
+	}
+	return -1, kerr.LeaderNotAvailable
+}
+
+// refreshLeaders updates t if possible. It ignores a recreated topic, in which a reader's offsets would name other records.
+func refreshLeaders(ctx context.Context, c *Client, t *kadm.TopicDetail) {
+	if fresh, err := c.topic(ctx, t.Topic); err == nil && fresh.ID == t.ID {
+		*t = fresh
 	}
 }
 

@@ -49,15 +49,19 @@ func (e *recordErrors) add(p kmsg.ProduceResponseTopicPartition) {
 	if old := e.first[p.Partition]; old != nil && !kerr.IsRetriable(kerr.ErrorForCode(old.code)) {
 		return
 	}
-	found := &recordError{code: p.ErrorCode, reason: deref(p.ErrorMessage)}
-	if len(p.ErrorRecords) > 0 {
-		found.before = p.ErrorRecords[0].RelativeOffset
-		found.reason = cmp.Or(deref(p.ErrorRecords[0].ErrorMessage), found.reason)
-	}
 	if e.first == nil {
 		e.first = map[int32]*recordError{}
 	}
-	e.first[p.Partition] = found
+	e.first[p.Partition] = recordErrorOf(p)
+}
+
+// recordErrorOf returns the error of a rejected batch's first invalid record, or else that of the batch.
+func recordErrorOf(p kmsg.ProduceResponseTopicPartition) *recordError {
+	if len(p.ErrorRecords) == 0 {
+		return &recordError{code: p.ErrorCode, reason: deref(p.ErrorMessage)}
+	}
+	first := p.ErrorRecords[0]
+	return &recordError{p.ErrorCode, first.RelativeOffset, cmp.Or(deref(first.ErrorMessage), deref(p.ErrorMessage))}
 }
 
 // explain adds the broker's message to a record's error. It must be called in record order within a partition. later is true

@@ -29,13 +29,6 @@ type logTail struct {
 	clipped bool
 }
 
-// storedBatch is a batch read from the log. It is valid only during the visit callback.
-type storedBatch struct {
-	batch.Header
-	raw     []byte
-	aborted bool
-}
-
 // startsSequence reports whether no earlier batch of the partition can belong to the same transaction.
 func (b *storedBatch) startsSequence() bool { return !b.Control() && b.BaseSequence == 0 }
 
@@ -49,16 +42,11 @@ func (l *logTail) batches(ctx context.Context, from, to int64, visit func(*store
 		if chunk.Next <= from {
 			return fail(ErrConflict, "offset %d is no longer readable; repeat the command", from)
 		}
-		var filter batch.AbortFilter
-		for _, a := range chunk.Aborted {
-			filter.Add(a.Producer, a.First)
-		}
-		for h, raw := range batch.Split(chunk.Batches) {
-			if int64(h.BaseOffset) >= to {
+		for b := range batchesOf(chunk) {
+			if int64(b.BaseOffset) >= to {
 				return nil
 			}
-			b := &storedBatch{Header: h, raw: raw, aborted: filter.Aborted(&h, raw)}
-			if int64(h.NextOffset()) <= from {
+			if int64(b.NextOffset()) <= from {
 				continue
 			}
 			if err := visit(b); err != nil {

@@ -79,14 +79,10 @@ func (t *TimestampRepair) reread(ctx context.Context, p TopicPartition, records 
 	err := Retry(ctx, retryInterval, func() (bool, error) {
 		topic, err := t.client.topic(ctx, p.Topic)
 		for err == nil && len(records) > 0 {
-			var got []kmsg.FetchResponseTopicPartition
-			got, err = t.client.Records.FetchAt(ctx, topic.Partitions[p.Partition].Leader, Fetch{
-				Topic: topic, Partitions: []int32{p.Partition},
-				Offsets: map[int32]int64{p.Partition: records[0].Offset}, MaxBytes: maxFetchBytes, PartitionBytes: maxFetchBytes})
+			var got kmsg.FetchResponseTopicPartition
+			got, err = t.client.Records.fetchOne(ctx, topic, p.Partition, records[0].Offset, maxFetchBytes, false)
 			before := len(records)
-			for _, part := range got {
-				records, err = restoreTimestamps(records, part.RecordBatches), kerr.ErrorForCode(part.ErrorCode)
-			}
+			records = restoreTimestamps(records, got.RecordBatches)
 			if len(records) == before {
 				err = cmp.Or[error](err, kerr.OffsetNotAvailable)
 			}
@@ -128,23 +124,21 @@ func transient(err error) bool {
 
 // batchWriter writes each record as a batch of its own, idempotently. It must not be used after an error.
 type batchWriter struct {
-	client    *Client
-	topic     string
-	producer  *batch.Producer
-	sequences map[int32]kafka.Sequence
-	placer    kgo.TopicPartitioner
+	client   *Client
+	topic    string
+	producer *batchProducer
+	placer   kgo.TopicPartitioner
 }
 
 func (svc *RecordService) newBatchWriter(topic string) *batchWriter {
-	return &batchWriter{client: svc.client, topic: topic, sequences: map[int32]kafka.Sequence{},
-		placer: kgo.StickyKeyPartitioner(nil).ForTopic(topic)}
+	return &batchWriter{client: svc.client, topic: topic, placer: kgo.StickyKeyPartitioner(nil).ForTopic(topic)}
 }
 
 func (w *batchWriter) write(ctx context.Context, r Record) (partition int32, offset int64, err error) {
 	err = Retry(ctx, retryInterval, func() (bool, error) {
 		t, err := w.client.topic(ctx, w.topic)
 		if err == nil && w.producer == nil {
-			err = w.initProducer(ctx)
+			w.producer, err = newBatchProducer(ctx, w.client, nil, 0)
 		}
 		if err != nil {
 			return transient(err), err
@@ -153,30 +147,10 @@ func (w *batchWriter) write(ctx context.Context, r Record) (partition int32, off
 			r.Partition = new(int32(w.placer.Partition(&kgo.Record{Key: r.Key}, len(t.Partitions))))
 		}
 		partition = *r.Partition
-		req := kmsg.NewPtrProduceRequest()
-		req.Acks, req.Topics = -1, []kmsg.ProduceRequestTopic{{Topic: w.topic, TopicID: t.ID,
-			Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: w.encode(r)}}}}
-		resp, err := req.RequestWith(ctx, w.client.kafka.Broker(int(t.Partitions[partition].Leader)))
-		if err != nil || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-			return transient(err), cmp.Or[error](err, kerr.UnknownServerError)
-		}
-		result := resp.Topics[0].Partitions[0]
-		offset, err = result.BaseOffset, responseError(result.ErrorCode, result.ErrorMessage)
+		offset, err = w.producer.send(ctx, t, partition, w.encode(r))
 		return transient(err), err
 	})
-	w.sequences[partition]++
 	return partition, offset, err
-}
-
-func (w *batchWriter) initProducer(ctx context.Context) error {
-	resp, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, w.client.toCluster())
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
-	}
-	if err == nil {
-		w.producer = &batch.Producer{ID: kafka.ProducerID(resp.ProducerID), Epoch: kafka.ProducerEpoch(resp.ProducerEpoch)}
-	}
-	return err
 }
 
 func (w *batchWriter) encode(r Record) []byte {
@@ -184,9 +158,9 @@ func (w *batchWriter) encode(r Record) []byte {
 	for _, h := range r.Headers {
 		record.Headers = append(record.Headers, batch.RecordHeader{Key: string(h.Key), Value: h.Value})
 	}
-	w.producer.Sequence = w.sequences[*r.Partition]
-	plain := batch.Build(batch.Params{Producer: w.producer}, []batch.Record{record})
-	if packed := batch.Build(batch.Params{Producer: w.producer, Codec: batch.Snappy}, []batch.Record{record}); len(packed) < len(plain) {
+	p := TopicPartition{w.topic, *r.Partition}
+	plain := batch.Build(w.producer.nextBatch(p, batch.Uncompressed), []batch.Record{record})
+	if packed := batch.Build(w.producer.nextBatch(p, batch.Snappy), []batch.Record{record}); len(packed) < len(plain) {
 		return packed
 	}
 	return plain

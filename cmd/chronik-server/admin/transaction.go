@@ -115,13 +115,8 @@ func (svc *TransactionService) Abort(ctx context.Context, t Transaction) error {
 		return err
 	}
 	err := retry(ctx, func() error {
-		req := kmsg.NewPtrInitProducerIDRequest()
-		req.TransactionalID, req.TransactionTimeoutMillis = &t.ID, t.TimeoutMillis
-		resp, err := req.RequestWith(ctx, svc.client.kafka)
-		if err != nil {
-			return err
-		}
-		return kerr.ErrorForCode(resp.ErrorCode)
+		_, err := newBatchProducer(ctx, svc.client, &t.ID, t.TimeoutMillis)
+		return err
 	})
 	if err != nil {
 		return fmt.Errorf("cannot abort transaction %q: %w", t.ID, err)

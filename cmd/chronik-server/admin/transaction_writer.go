@@ -8,6 +8,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,17 +18,16 @@ import (
 	"chronik/protocol/kafka"
 )
 
-// transactionWriter writes records in transactions, one batch at a time. It builds the batches itself, since franz-go
-// changes some timestamps. After an error, only close may be called.
+// transactionWriter writes records in transactions, one batch at a time. After an error, only close may be called.
 type transactionWriter struct {
 	client         *Client
 	id             string
-	producer       batch.Producer
+	producer       *batchProducer
 	limit, timeout time.Duration // of a transaction, and of a request
-	sequences      map[TopicPartition]kafka.Sequence
 
-	leaders map[TopicPartition]int32 // of the open transaction's partitions; -1 if unknown
-	bytes   int                      // of the open transaction
+	topics kadm.TopicDetails       // cached until a write fails or the transaction ends
+	added  map[TopicPartition]bool // the open transaction's partitions
+	bytes  int                     // of the open transaction
 
 	// The batch that is being built, and the source offset of its first record, for error messages.
 	pending   *batch.Builder
@@ -49,7 +49,7 @@ func (svc *TransactionService) newWriter(ctx context.Context, id string, limit, 
 		return nil, err
 	}
 	w := &transactionWriter{client: New(cl), id: id, limit: min(limit, math.MaxInt32*time.Millisecond), timeout: timeout,
-		sequences: map[TopicPartition]kafka.Sequence{}, leaders: map[TopicPartition]int32{}}
+		topics: kadm.TopicDetails{}, added: map[TopicPartition]bool{}}
 	for err = w.initProducer(ctx); errors.Is(err, kerr.InvalidTransactionTimeout) && w.limit > time.Second; err = w.initProducer(ctx) {
 		w.limit -= w.limit / 8
 	}
@@ -75,15 +75,9 @@ func (w *transactionWriter) retry(ctx context.Context, try func(context.Context)
 }
 
 func (w *transactionWriter) initProducer(ctx context.Context) error {
-	return w.retry(ctx, func(ctx context.Context) error {
-		req := kmsg.NewPtrInitProducerIDRequest()
-		req.TransactionalID, req.TransactionTimeoutMillis = &w.id, int32(w.limit.Milliseconds())
-		resp, err := req.RequestWith(ctx, w.client.kafka)
-		if err != nil {
-			return err
-		}
-		w.producer = batch.Producer{ID: kafka.ProducerID(resp.ProducerID), Epoch: kafka.ProducerEpoch(resp.ProducerEpoch)}
-		return kerr.ErrorForCode(resp.ErrorCode)
+	return w.retry(ctx, func(ctx context.Context) (err error) {
+		w.producer, err = newBatchProducer(ctx, w.client, &w.id, int32(w.limit.Milliseconds()))
+		return err
 	})
 }
 
@@ -98,9 +92,7 @@ func (w *transactionWriter) add(ctx context.Context, p TopicPartition, maxBytes 
 		}
 	}
 	if w.pending == nil {
-		producer := w.producer
-		producer.Sequence = w.sequences[p]
-		w.pending = batch.NewBuilder(batch.Params{Codec: codec, Producer: &producer, Transactional: true})
+		w.pending = batch.NewBuilder(w.producer.nextBatch(p, codec))
 		w.partition = p
 		w.untimed = untimed
 		w.from = r.Offset
@@ -115,10 +107,9 @@ func (w *transactionWriter) flush(ctx context.Context) error {
 		return nil
 	}
 	p, raw := w.partition, w.pending.Build()
-	w.sequences[p] += kafka.Sequence(w.pending.Count())
 	w.pending = nil
-	if _, added := w.leaders[p]; !added {
-		w.leaders[p] = -1
+	if !w.added[p] {
+		w.added[p] = true
 		if err := w.retry(ctx, func(ctx context.Context) error { return w.addPartition(ctx, p) }); err != nil {
 			return fmt.Errorf("cannot write to %s: %w", p, err)
 		}
@@ -132,8 +123,8 @@ func (w *transactionWriter) flush(ctx context.Context) error {
 func (w *transactionWriter) addPartition(ctx context.Context, p TopicPartition) error {
 	req := kmsg.NewPtrAddPartitionsToTxnRequest()
 	req.TransactionalID = w.id
-	req.ProducerID = int64(w.producer.ID)
-	req.ProducerEpoch = int16(w.producer.Epoch)
+	req.ProducerID = w.producer.id
+	req.ProducerEpoch = w.producer.epoch
 	req.Topics = []kmsg.AddPartitionsToTxnRequestTopic{{Topic: p.Topic, Partitions: []int32{p.Partition}}}
 	resp, err := req.RequestWith(ctx, w.client.kafka)
 	if err != nil || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
@@ -142,32 +133,17 @@ func (w *transactionWriter) addPartition(ctx context.Context, p TopicPartition) 
 	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
-func (w *transactionWriter) produce(ctx context.Context, p TopicPartition, raw []byte) error {
-	leader := w.leaders[p]
-	if leader < 0 {
-		t, err := w.client.topic(ctx, p.Topic)
-		if err != nil {
-			return err
-		}
-		leader = t.Partitions[p.Partition].Leader
+func (w *transactionWriter) produce(ctx context.Context, p TopicPartition, raw []byte) (err error) {
+	if !w.topics.Has(p.Topic) {
+		w.topics[p.Topic], err = w.client.topic(ctx, p.Topic)
 	}
-	w.leaders[p] = -1
-	req := kmsg.NewPtrProduceRequest()
-	req.TransactionID, req.Acks = &w.id, -1
-	req.Topics = []kmsg.ProduceRequestTopic{{Topic: p.Topic,
-		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: p.Partition, Records: raw}}}}
-	resp, err := req.RequestWith(ctx, w.client.kafka.Broker(int(leader)))
-	if err != nil || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return cmp.Or[error](err, kerr.UnknownServerError)
+	if err == nil {
+		_, err = w.producer.send(ctx, w.topics[p.Topic], p.Partition, raw)
 	}
-	switch result := resp.Topics[0].Partitions[0]; {
-	case len(result.ErrorRecords) > 0:
-		return responseError(result.ErrorCode, cmp.Or(result.ErrorRecords[0].ErrorMessage, result.ErrorMessage))
-	case result.ErrorCode != 0:
-		return responseError(result.ErrorCode, result.ErrorMessage)
+	if err != nil {
+		delete(w.topics, p.Topic)
 	}
-	w.leaders[p] = leader
-	return nil
+	return err
 }
 
 func (w *transactionWriter) commit(ctx context.Context) error {
@@ -181,14 +157,14 @@ func (w *transactionWriter) commit(ctx context.Context) error {
 }
 
 func (w *transactionWriter) end(ctx context.Context, commit bool) error {
-	if len(w.leaders) == 0 {
+	if len(w.added) == 0 {
 		return nil
 	}
 	err := w.retry(ctx, func(ctx context.Context) error {
 		req := kmsg.NewPtrEndTxnRequest()
 		req.TransactionalID = w.id
-		req.ProducerID = int64(w.producer.ID)
-		req.ProducerEpoch = int16(w.producer.Epoch)
+		req.ProducerID = w.producer.id
+		req.ProducerEpoch = w.producer.epoch
 		req.Commit = commit
 		resp, err := req.RequestWith(ctx, w.client.kafka)
 		if err != nil {
@@ -197,7 +173,8 @@ func (w *transactionWriter) end(ctx context.Context, commit bool) error {
 		return kerr.ErrorForCode(resp.ErrorCode)
 	})
 	if err == nil {
-		clear(w.leaders)
+		clear(w.topics)
+		clear(w.added)
 		w.bytes = 0
 	}
 	return err

@@ -22,9 +22,7 @@ func (svc *TopicService) trimEnd(ctx context.Context, t kadm.TopicDetail, p Topi
 	err := Retry(ctx, retryInterval, func() (_ bool, err error) {
 		end, err = svc.datedEnd(ctx, t.Partitions[p.Partition].Leader, p, s)
 		if transient(err) {
-			if now, err := svc.client.topic(ctx, p.Topic); err == nil {
-				t = now
-			}
+			refreshLeaders(ctx, svc.client, &t)
 		}
 		return transient(err), err
 	})
