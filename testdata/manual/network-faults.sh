@@ -42,6 +42,7 @@ says 0 'reading from node [23]' overview 13092
 
 # Health checks, inspection and changes stay at the given node.
 says 1 'node 1 is cut off' chronik-server cluster health
+fails grep -E 'recover|offline' out
 says 0 '^1 +INFO' chronik-server cluster log-level info --node 1
 chronik-server cluster support-bundle cut.zip --timeout 10s
 says 0 '"1":' unzip -p cut.zip '*node-configs.json'

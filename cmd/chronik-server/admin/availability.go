@@ -87,6 +87,8 @@ type Health struct {
 	Offline       int    `json:"offline_partitions"`
 	// ExpiryProblem says why data expiry is paused. The cluster still serves, so it may be Healthy.
 	ExpiryProblem string `json:"expiry_problem,omitempty"`
+	// CutOff is set if the node is cut off from a working quorum. Offline is then only its own view.
+	CutOff bool `json:"-"`
 }
 
 // Health checks that the metadata log and all partitions have a leader, and that the metadata leader is not outdated.
@@ -112,6 +114,7 @@ func (svc *ClusterService) Health(ctx context.Context) (*Health, error) {
 	case states.LeaderOutdated:
 		h.QuorumProblem = "its leader is outdated; see `chronik-server cluster doctor`"
 	}
+	h.CutOff = errors.Is(v.Quorum.Err, errCutOff)
 	h.Healthy = h.Offline == 0 && h.QuorumProblem == ""
 	return h, nil
 }

@@ -89,6 +89,8 @@ type Client struct {
 	kafka  *kgo.Client
 	adm    *kadm.Client
 	routes *routes
+	// cutOff is set if PreferQuorum left the client at a node that is cut off from a working quorum.
+	cutOff bool
 	// replica is the replica id that RecordService sends in listOffsets and FetchAt.
 	replica int32
 }

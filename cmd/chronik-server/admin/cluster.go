@@ -198,6 +198,8 @@ func (svc *ClusterService) LookAtQuorum(ctx context.Context, v *View) (known []i
 	defer cancel()
 	p, err := svc.describeQuorum(ctx)
 	switch {
+	case errors.Is(err, context.DeadlineExceeded) && svc.client.cutOff:
+		err = errCutOff
 	case errors.Is(err, context.DeadlineExceeded) && timeout < quorumLeaderTimeout: // too short to rule out an election
 		err = fmt.Errorf("no leader answered within %v", timeout)
 	case errors.Is(err, context.DeadlineExceeded):

@@ -17,6 +17,8 @@ import (
 var ErrNoContact = errors.New("found no node that has contact with the metadata quorum, so results may be stale, " +
 	"and partitions may have leaders that are not shown")
 
+var errCutOff = errors.New("this node is cut off from it, while others have contact; check the network between the nodes")
+
 // ErrMisdirected is the only result of PreferQuorum after which the client must not be used.
 var ErrMisdirected = errors.New("the node runs on a copy of a disk and advertises the original's address, so requests would reach " +
 	"the original cluster; restart the copy with its own --advertised-addr")
@@ -85,6 +87,7 @@ func (svc *ClusterService) fallBack(ctx context.Context, cutOff *contact, fallba
 			ErrNoContact, cutOff.Node, peer.ID, peer.Address))
 	}
 	if fallback == SuggestPeer {
+		svc.client.cutOff = true
 		return svc.client.confine(fmt.Errorf("node %d is cut off from the metadata quorum, so results may be stale and changes may fail; "+
 			"node %d at %s has contact", cutOff.Node, peer.ID, peer.Address))
 	}

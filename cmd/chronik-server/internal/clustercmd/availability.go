@@ -31,7 +31,7 @@ func clusterHealth(r *command.Run) error {
 		if h.QuorumProblem != "" {
 			s.Line("unhealthy: metadata quorum: %s", h.QuorumProblem)
 		}
-		if h.Offline > 0 {
+		if h.Offline > 0 && !h.CutOff {
 			s.Line("unhealthy: %s; see %s", term.Plural(h.Offline, "offline partition"), r.Suggest("cluster status"))
 		}
 		if h.ExpiryProblem != "" {
