@@ -79,7 +79,7 @@ func (svc *AccessService) groupless(ctx context.Context) (admincall.Groupless, e
 		if errs[i] != nil {
 			failure = fmt.Errorf("node %d: %w", ids[i], errs[i])
 		} else if answer.Incomplete {
-			failure = fmt.Errorf("node %d has seen more such users than it remembers", ids[i])
+			failure = fmt.Errorf("node %d's list of users without known groups is truncated", ids[i])
 		}
 	}
 	return all, failure

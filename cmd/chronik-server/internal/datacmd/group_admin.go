@@ -315,7 +315,7 @@ func applyOffsets(r *command.Run, plan *admin.ResetPlan, verb, past string, appl
 	if plan.Undoable {
 		r.Note("to revert: %s", r.Remedy(remedy.UndoReset.With(plan.Group)).Line())
 	} else if plan.NoUndo != "" {
-		r.Note("to revert: keep the old offsets, since --undo will not return to them: %s", plan.NoUndo)
+		r.Note("write down the old offsets; --undo cannot restore them: %s", plan.NoUndo)
 	}
 	return r.Show(struct {
 		*admin.ResetPlan
