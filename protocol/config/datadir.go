@@ -51,6 +51,7 @@ func (l *loader) dataDir() {
 	}
 	if s.InImage {
 		l.checkVolume(packaged)
+		l.warnUnusedOuterData()
 	}
 	// Overriding a file on the command line is deliberate. Other conflicts may come from an image or a chart.
 	deliberate := kafkaStyle.rank == rankFile && given.rank > rankEnv

@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -236,6 +237,28 @@ func TestOuterVolumes(t *testing.T) {
 		s, _ := mustLoad(t, g)
 		if text := noticesAt(s, slog.LevelWarn); s.DataDir != c.dir || strings.Contains(text, "anonymous") != c.warns {
 			t.Errorf("%+v: directory %q: %s", c, s.DataDir, text)
+		}
+	}
+}
+
+func TestUnusedOuterData(t *testing.T) {
+	const data = "/tmp/chronik-node-1/format.json"
+	for _, c := range []struct {
+		env, files string
+		warns      bool
+	}{
+		{"", data, true},
+		{"", data + " /data/format.json", true},
+		{"", "/var/lib/chronik-node-1/format.json", true},
+		{"KAFKA_LOG_DIRS=/tmp/a", data, true},
+		{"KAFKA_LOG_DIRS=/tmp/a", data + " /tmp/a/format.json", true},
+		{"KAFKA_LOG_DIRS=/tmp/a CHRONIK_DATA_DIR=/tmp/chronik-node-1/", data + " /tmp/a/format.json", false},
+		{"", "/tmp/chronik-node-2/format.json", false},
+		{"CHRONIK_IN_IMAGE=", data, false},
+	} {
+		s, _ := mustLoad(t, inImage(c.env, "/tmp", c.files))
+		if slices.ContainsFunc(s.Notices, func(n Notice) bool { return n.SetupIgnored }) != c.warns {
+			t.Errorf("%+v: %s", c, noticesAt(s, slog.LevelWarn))
 		}
 	}
 }

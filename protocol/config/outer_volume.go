@@ -44,16 +44,38 @@ func (l *loader) outerVolume(points mountPoints, packaged string) string {
 	if points.holder(packaged).userMounted() {
 		return ""
 	}
+	for _, dir := range l.outerDirs() {
+		if m := points.holder(path.Dir(dir)); m.userMounted() && !m.inMemory && !m.readOnly {
+			return dir
+		}
+	}
+	return ""
+}
+
+// outerDirs returns this node's possible directories on outer volumes, in order of preference.
+func (l *loader) outerDirs() []string {
 	id := l.s.NodeID
 	if id < 0 {
 		id = 1
 	}
-	for _, parent := range []string{"/var/lib", "/tmp"} {
-		if m := points.holder(parent); m.userMounted() && !m.inMemory && !m.readOnly {
-			return fmt.Sprintf("%s/%s%d", parent, outerPrefix, id)
+	name := fmt.Sprint(outerPrefix, id)
+	return []string{"/var/lib/" + name, "/tmp/" + name}
+}
+
+// warnUnusedOuterData reports data that an earlier container has left on an outer volume. It does not choose that
+// directory, which may belong to another node with the same id.
+func (l *loader) warnUnusedOuterData() {
+	used := path.Clean(l.s.DataDir)
+	if path.IsAbs(used) {
+		used = l.realPath(used)
+	}
+	for _, dir := range l.outerDirs() {
+		if l.occupied(dir) && l.realPath(dir) != used {
+			l.setupIgnored("ignoring existing data for this node id", slog.String("dir", l.s.DataDir), slog.String("unused", dir),
+				slog.String(AdviceKey, "to use that data instead, restart with CHRONIK_DATA_DIR="+dir+
+					"; if no node needs it, delete it and restart"))
 		}
 	}
-	return ""
 }
 
 // claimOuterDir returns the directory of a node whose packaged directory is new: outer if possible, or else packaged.

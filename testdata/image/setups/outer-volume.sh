@@ -15,10 +15,18 @@ stop second
 run cleared -v empty:/tmp -v "$(anonymous second):/data" --user appuser
 exits cleared 2 'data was in /tmp/chronik-node-1'
 
-# A named /data has precedence.
-run named -v data:/data -v kafka:/tmp
-started named
-stop named
+# A named /data and log.dirs have precedence, with a warning whose advice leads back to the data.
+n=0
+for change in '-v data:/data' KAFKA_LOG_DIRS=/tmp/logs; do
+  run changed$((++n)) -v kafka:/tmp --user appuser $change
+  logs changed$n 'ignoring existing data'
+  healthy changed$n 'chronik-server cluster doctor | grep CHRONIK_DATA_DIR=/tmp/chronik-node-1'
+  stop changed$n
+  run back$n -v kafka:/tmp --user appuser $change CHRONIK_DATA_DIR=/tmp/chronik-node-1
+  consume back$n
+  stop back$n
+  fails grep 'ignoring existing data' back$n.log
+done
 test -f data.volume/format.json
 
 # A released node stays on its anonymous volume.
