@@ -34,7 +34,7 @@
 //	properties.go   the file's syntax
 //	environment.go  CHRONIK_*, KAFKA_* and KAFKA_CFG_* variables
 //	images.go       Kafka's container images; also bitnami.go and confluent_local.go
-//	mounts.go       their volumes; also outer_volume.go
+//	mounts.go       their volumes; also outer_volume.go, and init_settings.go for the settings saved there
 //	providers.go    references to config providers
 //	jaas.go         the JAAS file
 //	unknown.go      unknown keys

@@ -29,13 +29,14 @@ type Given struct {
 // Load reads and checks all settings. An error names the flag, variable or line, and says what to do
 // about it.
 func Load(g Given) (*Settings, error) {
-	l := newLoader(g)
+	l := newNodeLoader(g)
 	return l.providers.redacted(l.load())
 }
 
 // DataDir returns the data directory that Load would choose, even if other settings are invalid.
-func DataDir(g Given) (string, error) {
-	l := newLoader(g)
+func DataDir(g Given) (string, error) { return newNodeLoader(g).loadDataDir() }
+
+func (l *loader) loadDataDir() (string, error) {
 	if err := l.readSources(); err != nil {
 		_, err = l.providers.redacted(nil, err)
 		return "", err
@@ -112,6 +113,8 @@ type loader struct {
 	problems   []error
 	providers  providers
 	resolved   map[string]setting // the properties whose references were replaced
+
+	initSettings string // the file with the settings of the init scripts, or ""
 }
 
 func (l *loader) fail(format string, args ...any) {

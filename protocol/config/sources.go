@@ -68,6 +68,9 @@ func (l *loader) readSources() error {
 	if err := l.readFile(); err != nil {
 		return err
 	}
+	if err := l.readInitSettings(); err != nil {
+		return err
+	}
 	if err := l.resolveReferences(); err != nil {
 		return err
 	}
@@ -99,6 +102,10 @@ func (l *loader) readFile() error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", origin, err)
 	}
+	return l.putFile(name, raw)
+}
+
+func (l *loader) putFile(name string, raw []byte) error {
 	lines, err := parseProperties(raw)
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)

@@ -12,6 +12,7 @@ declare -A pids
 attach() {
   local source=$2 target
   target=$1$(chroot "$1" realpath -m "$3")
+  mkdir -p "$(dirname "$target")"
   if [ -f "$source" ]; then touch "$target"; else mkdir -p "$target"; fi
   if [[ $source != ./* ]]; then
     [[ $source == */_data ]] || source=$source.volume

@@ -15,6 +15,8 @@ var rawReads = map[string]string{
 	"cmd/chronik-server/internal/accesscmd/secure_dir.go:syncDirectory": ours,
 	"protocol/config/datadir.go":                                        ours,
 	"protocol/config/mounts.go":                                         system,
+	"protocol/config/sources.go:readFile":                               "putFile decodes it",
+	"protocol/config/init_settings.go":                                  "putFile decodes it",
 	"protocol/config/confluent_local.go:mentionsSecurity":               "it only asks whether the file exists",
 	"cmd/chronik-bench/frame.go:cpuSeconds":                             system,
 	"cmd/chronik-server/internal/process":                               system,

@@ -52,12 +52,33 @@ mkdir settings
 printf 'kafka_server_conf_set %s\n' 'num.partitions typo' 'allow.everyone.if.no.acl.found true' 'num.partitions 2' \
   'authorizer.class.name org.apache.kafka.metadata.authorizer.StandardAuthorizer' >settings/1.sh
 echo 'mkdir /data/.once' >settings/2.sh
-for name in created recreated; do
-  run $name -v kept:/data -v ./settings:/docker-entrypoint-initdb.d
+echo num.partitions=5 >other.properties
+scripts='-v ./settings:/docker-entrypoint-initdb.d'
+for options in "$scripts" "$scripts" "$scripts --read-only" '' --read-only \
+  '-v ./other.properties:/other.properties --entrypoint kafka-server-start -- /other.properties'; do
+  name=kept$((++n))
+  run $name -v kept:/data $options
   started $name
   inside $name 'kafka-acls --bootstrap-server localhost:9092 --list'
-  is "$(inside $name 'wc -l </opt/bitnami/kafka/config/server.properties')" 3
+  inside $name "kafka-topics --bootstrap-server localhost:9092 --create --topic $name"
+  inside $name "kafka-topics --bootstrap-server localhost:9092 --describe --topic $name | grep 'PartitionCount: 2'"
   stop $name
+done
+is "$(wc -l <kept.volume/.init_scripts.properties)" 3
+
+# Of a derived image's config file, only the changes are saved. A mounted file keeps them itself.
+conf=/opt/bitnami/kafka/config/server.properties
+run derived -v derived:/data $scripts -- bash -c "echo log.retention.hours=5 >$conf; /opt/bitnami/scripts/kafka/setup.sh"
+exits derived 0
+cmp {kept,derived}.volume/.init_scripts.properties
+chmod 666 other.properties
+for target in $conf /bitnami/kafka/config/server.properties; do
+  name=mounted$((++n))
+  run $name -v $name:/data $scripts -v ./other.properties:$target -- /opt/bitnami/scripts/kafka/setup.sh
+  exits $name 0
+  grep authorizer other.properties
+  test ! -e $name.volume/.init_scripts.properties
+  echo num.partitions=5 >other.properties
 done
 
 # A script may run a temporary node.
@@ -75,9 +96,15 @@ stop seeded
 # The settings are also found if they move the data.
 mkdir moving
 echo 'kafka_server_conf_set log.dirs /bitnami/kafka/logs' >moving/1.sh
-for name in moved found; do
-  run $name -v moved:/bitnami/kafka -v ./moving:/docker-entrypoint-initdb.d
+for options in '-v ./moving:/docker-entrypoint-initdb.d'{,} --read-only; do
+  name=moved$((++n))
+  run $name -v moved:/bitnami/kafka $options
   started $name
   inside $name 'test -e /bitnami/kafka/logs/format.json -a ! -e /bitnami/kafka/data/format.json'
   stop $name
 done
+
+# Settings that cannot be saved stop the container.
+mkdir of-root
+run unsaved -v ./of-root:/data -v ./moving:/docker-entrypoint-initdb.d
+exits unsaved 1 'Cannot save the settings'
