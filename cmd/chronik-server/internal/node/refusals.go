@@ -61,7 +61,7 @@ func refusal(err error, s *config.Settings) error {
 	case errors.Is(err, restore.ErrPlan):
 		return err
 	case deniedIn(s.DataDir, err) && formatted(s.DataDir): // the advice would be harmful for a mistyped directory
-		return fmt.Errorf("--data-dir %s: %w; %s", s.DataDir, err, ownerAdvice(s.DataDir, os.Getuid()))
+		return fmt.Errorf("--data-dir %s: %w; %s", s.DataDir, err, ownerAdvice(s.DataDir, dataOwner(s.DataDir), os.Getuid(), os.Getgid()))
 	case errors.Is(err, vfs.ErrLocked):
 		return fmt.Errorf("--data-dir %s is locked by another process; stop it, or choose another directory with "+
 			"--data-dir", s.DataDir)
@@ -69,17 +69,29 @@ func refusal(err error, s *config.Settings) error {
 	return fmt.Errorf("--data-dir %s: %w%s", s.DataDir, err, repair.Advice(err, s.Mode, s.DataDir))
 }
 
-// ownerAdvice offers chown only to the directory's owner. Another user would lock the service out with it.
-func ownerAdvice(dir string, uid int) string {
+// dataOwner returns the user who owns the data in dir, or -1 if unknown.
+func dataOwner(dir string) int {
 	var stat syscall.Stat_t
 	err := syscall.Stat(dir, &stat)
 	if err == nil && stat.Mode&syscall.S_IWOTH != 0 { // any user may have run the node here
 		err = syscall.Stat(filepath.Join(dir, formatName), &stat)
 	}
-	if err != nil || int(stat.Uid) != uid {
-		return "run the node as the owner of its files"
+	if err != nil {
+		return -1
 	}
-	return fmt.Sprintf("give all its files to this user: `chown -R %d:%d %s`", stat.Uid, stat.Gid, config.Quote(dir))
+	return int(stat.Uid)
+}
+
+// ownerAdvice offers chown only if the data belongs to this user or to root. It would lock any other owner out.
+func ownerAdvice(dir string, owner, uid, gid int) string {
+	chown := fmt.Sprintf("give all its files to this user: `chown -R %d:%d %s`", uid, gid, config.Quote(dir))
+	switch owner {
+	case uid:
+		return chown
+	case 0:
+		return "run the node as root, who owns the data, or " + chown
+	}
+	return "run the node as the owner of its files"
 }
 
 // deniedIn reports whether err is a lack of permission in a directory, or on the way to it.

@@ -9,11 +9,14 @@ import (
 	"chronik/wal"
 )
 
-func TestChownIsOfferedOnlyToTheOwner(t *testing.T) {
-	for uid, want := range map[int]bool{os.Getuid(): true, os.Getuid() + 1: false} {
-		if got := ownerAdvice(t.TempDir(), uid); strings.Contains(got, "chown") != want {
-			t.Errorf("user %d: %s", uid, got)
+func TestChownLocksNoOwnerOut(t *testing.T) {
+	for owner, want := range map[int]bool{1000: true, 0: true, 1001: false, -1: false} {
+		if got := ownerAdvice("/data", owner, 1000, 100); strings.Contains(got, "chown -R 1000:100 /data") != want {
+			t.Errorf("owner %d: %s", owner, got)
 		}
+	}
+	if got := dataOwner(t.TempDir()); got != os.Getuid() {
+		t.Errorf("the owner of a new directory is %d", got)
 	}
 }
 
