@@ -79,7 +79,7 @@ tasks:
       - CHRONIK_CAPTURE=${CHRONIK_CAPTURE:-all} CHRONIK_SUITE=all go test -tags e2e -count=1 -run TestCaptureGoldens -v ./cmd/internal/e2e/wire
 
   lint:
-    desc: gofmt, go vet, golangci-lint and the project's own rules (after .ci/run install)
+    desc: gofmt, go vet, actionlint, golangci-lint and the project's own rules (after .ci/run install)
     cmds: [.ci/run lint, go test ./cmd/internal/lint]
 
   mutants:
