@@ -5,11 +5,14 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 RUN CGO_ENABLED=0 go build -trimpath -pgo cmd/chronik-server/cluster.pgo -ldflags "-s -w" -o /chronik-server ./cmd/chronik-server
+RUN bash .ci/licenses /licenses ./cmd/chronik-server
 
 FROM debian:trixie-slim
 COPY cmd/chronik-server/deploy/image /usr/lib/chronik
 RUN bash /usr/lib/chronik/setup
 COPY --from=build /chronik-server /chronik-server
+COPY --from=build /licenses /usr/share/doc/chronik/licenses
+COPY LICENSE /usr/share/doc/chronik/copyright
 USER 65532:65532
 # Kafka's data directories are not declared: a mount there tells the node that the user keeps the data in it.
 VOLUME /data

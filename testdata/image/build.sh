@@ -30,6 +30,10 @@ for line in "${lines[@]}"; do
     cp -L --remove-destination /etc/{hosts,resolv.conf} "$root/etc"
     ;;
   'COPY --from=build /chronik-server '*) install "$SERVER" "$root${rest##* }" ;;
+  'COPY --from=build /licenses '*)
+    mkdir -p "$(dirname "$root${rest##* }")"
+    .ci/licenses "$root${rest##* }" $(sed -n 's|^RUN bash .ci/licenses /licenses ||p' cmd/chronik-server/Dockerfile) >&2
+    ;;
   'COPY '*) cp -r "${rest% *}" "$root${rest#* }" ;;
   'RUN '*) TMPDIR=/tmp LC_ALL=C chroot "$root" sh -c "$rest" >&2 ;;
   'USER '*) echo "image_user=$rest" ;;

@@ -24,7 +24,7 @@ contents:
   # server.properties names this path. A change of that file would stop upgrades at a prompt of dpkg.
   - {src: reference/configuration.md, dst: /usr/share/doc/chronik/configuration.md, type: symlink}
   - {src: LICENSE, dst: /usr/share/doc/chronik/copyright}
-  - {src: uPlot.LICENSE, dst: /usr/share/doc/chronik/uPlot.LICENSE}
+  - {src: licenses/, dst: /usr/share/doc/chronik/licenses, type: tree}
 scripts:
   preinstall: cmd/chronik-server/deploy/deb/preinst
   postinstall: cmd/chronik-server/deploy/deb/postinst

@@ -28,13 +28,15 @@ func TestImage(t *testing.T) {
 		t.Fatal(err)
 	}
 	scripts := filepath.Join(e2e.Root(), "testdata", "image")
+	image := t.TempDir()
 	bash := []string{"--mount", "--propagation", "private", "--pid", "--mount-proc", "--kill-child", "env",
-		"IMAGE=" + t.TempDir(), "CACHE=" + filepath.Join(cache, "chronik", "debian"), "SERVER=" + e2e.Binary(t),
+		"IMAGE=" + image, "CACHE=" + filepath.Join(cache, "chronik", "debian"), "SERVER=" + e2e.Binary(t),
 		"RELEASED=" + e2e.SecondRelease.Binary(t), "bash"}
 	build := slices.Concat([]string{"--wd", e2e.Root()}, bash, []string{filepath.Join(scripts, "build.sh")})
 	if out, err := e2e.Run(t, 20*time.Minute, "", "unshare", build...); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+	checkLicenses(t, filepath.Join(image, "root/usr/share/doc/chronik/licenses"), e2e.Binary(t))
 	setups, err := os.ReadDir(filepath.Join(scripts, "setups"))
 	if err != nil {
 		t.Fatal(err)

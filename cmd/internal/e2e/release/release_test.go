@@ -55,6 +55,9 @@ func TestRelease(t *testing.T) {
 		outputOf(t, "tar", "-C", dir, "-xzf", filepath.Join(out, name+".tar.gz"))
 		server := filepath.Join(dir, name, "chronik-server")
 		checkVersion(t, server, "1.2.3"+commit)
+		for _, program := range []string{"chronik-server", "chronik-bench", "chronik-check"} {
+			checkLicenses(t, filepath.Join(dir, name, "licenses"), filepath.Join(dir, name, program))
+		}
 		runIsolated(t, server, "chronik-server"+produceAndConsume)
 	})
 
@@ -70,6 +73,7 @@ func TestRelease(t *testing.T) {
 			"usr/share/zsh/vendor-completions/_chronik-server":        "#compdef chronik-server",
 			"usr/share/fish/vendor_completions.d/chronik-server.fish": "complete -c chronik-server",
 			"usr/share/doc/chronik/guides/deployment.md":              "# Deployment",
+			"usr/share/doc/chronik/configuration.md":                  "# Configuration",
 		} {
 			if !strings.Contains(e2e.ReadText(t, filepath.Join(dir, file)), want) {
 				t.Errorf("%s lacks %q", file, want)
@@ -79,6 +83,7 @@ func TestRelease(t *testing.T) {
 		command, _, _ = strings.Cut(command, "\n")
 		server, args, _ := strings.Cut(strings.ReplaceAll(" "+command, " /", " "+dir+"/")[1:], " ")
 		checkVersion(t, server, "1.2.3"+commit)
+		checkLicenses(t, filepath.Join(dir, "usr/share/doc/chronik/licenses"), server)
 		runIsolated(t, server, fmt.Sprintf(`sed -i 's|=/var/|=%[1]s/var/|' %[1]s/etc/chronik/server.properties
 chronik-server %[2]s %[3]s
 test -f %[1]s/var/lib/chronik/format.json`, dir, args, produceAndConsume))
