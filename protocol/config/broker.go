@@ -136,7 +136,7 @@ var generalRows = []row{
 	{name: "log.segment.delete.delay.ms", typ: TypeLong, def: "60000", means: "file.delete.delay.ms", update: clusterWide},
 	{name: "max.connections", typ: TypeInt, def: "2147483647", check: atLeast(0), broker: func(b *Broker, v value) { b.MaxConnections = int(v.num) }, update: clusterWide,
 		scope: perNode,
-		doc:   "Maximum number of client connections; further ones are closed."},
+		doc:   "Maximum number of client connections; further ones are closed. If unset, 8,192 per GiB of memory."},
 	{name: "max.incremental.fetch.session.cache.slots", scope: perNode, typ: TypeInt, def: "1000", check: atLeast(0), broker: func(b *Broker, v value) { b.MaxFetchSessions = int(v.num) },
 		doc: "Maximum number of fetch sessions; 0 disables them."},
 	{name: "max.decompressed.message.bytes", typ: TypeInt, def: "2147483639", check: between(1, 2147483639),

@@ -33,8 +33,8 @@
 //	sources.go      precedence of flags, overrides, variables and the file
 //	properties.go   the file's syntax
 //	environment.go  CHRONIK_*, KAFKA_* and KAFKA_CFG_* variables
-//	images.go       Kafka's container images; also bitnami.go and confluent_local.go
-//	mounts.go       their volumes; also outer_volume.go, and init_settings.go for the settings saved there
+//	images.go       Kafka's container images; also bitnami.go, init_settings.go and confluent_local.go
+//	mounts.go       their volumes; also outer_volume.go
 //	providers.go    references to config providers
 //	jaas.go         the JAAS file
 //	unknown.go      unknown keys

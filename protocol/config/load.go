@@ -29,14 +29,13 @@ type Given struct {
 // Load reads and checks all settings. An error names the flag, variable or line, and says what to do
 // about it.
 func Load(g Given) (*Settings, error) {
-	l := newNodeLoader(g)
+	l := newLoader(g)
 	return l.providers.redacted(l.load())
 }
 
 // DataDir returns the data directory that Load would choose, even if other settings are invalid.
-func DataDir(g Given) (string, error) { return newNodeLoader(g).loadDataDir() }
-
-func (l *loader) loadDataDir() (string, error) {
+func DataDir(g Given) (string, error) {
+	l := newLoader(g)
 	if err := l.readSources(); err != nil {
 		_, err = l.providers.redacted(nil, err)
 		return "", err
@@ -70,6 +69,7 @@ func (l *loader) load() (*Settings, error) {
 	}
 	l.keepProperties()
 	l.node()
+	l.requireInitSettings()
 	if l.s.Role == ControllerOnly {
 		l.dedicatedController()
 	} else {
@@ -114,7 +114,7 @@ type loader struct {
 	providers  providers
 	resolved   map[string]setting // the properties whose references were replaced
 
-	initSettings string // the file with the settings of the init scripts, or ""
+	initSettingsErr error // why initSettingsFile was not read in the image
 }
 
 func (l *loader) fail(format string, args ...any) {

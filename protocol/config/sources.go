@@ -102,15 +102,15 @@ func (l *loader) readFile() error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", origin, err)
 	}
-	return l.putFile(name, raw)
+	return l.putFile(name, raw, rankFile)
 }
 
-func (l *loader) putFile(name string, raw []byte) error {
+func (l *loader) putFile(name string, raw []byte, rank int) error {
 	lines, err := parseProperties(raw)
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	if len(lines) == 0 {
+	if len(lines) == 0 && name != initSettingsFile {
 		l.notice(slog.LevelWarn, "config file has no settings", slog.String("file", name))
 	}
 	for _, e := range lines {
@@ -119,7 +119,7 @@ func (l *loader) putFile(name string, raw []byte) error {
 		}
 		key := strings.TrimSpace(e.key) // Java keeps a no-break space, and Kafka then ignores the line
 		origin := fmt.Sprintf("%s (%s line %d)", shownKey(key), name, e.number)
-		l.put(key, setting{strings.TrimSpace(e.value), origin, rankFile})
+		l.put(key, setting{strings.TrimSpace(e.value), origin, rank})
 	}
 	l.s.Sources = append(l.s.Sources, name)
 	return nil

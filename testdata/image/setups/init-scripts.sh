@@ -47,39 +47,53 @@ for setting in KAFKA_LOG_DIR=/disk '-- --data-dir /disk' '-- /file.properties'; 
   exits named$n 2 'Skipping.*the node has data'
 done
 
-# A new container gets the scripts' settings without running them again.
+# Scripts that change settings run in each new container, but not at a restart, for which setup.sh stands in.
 mkdir settings
-printf 'kafka_server_conf_set %s\n' 'num.partitions typo' 'allow.everyone.if.no.acl.found true' 'num.partitions 2' \
-  'authorizer.class.name org.apache.kafka.metadata.authorizer.StandardAuthorizer' >settings/1.sh
-echo 'mkdir /data/.once' >settings/2.sh
-echo num.partitions=5 >other.properties
-scripts='-v ./settings:/docker-entrypoint-initdb.d'
-for options in "$scripts" "$scripts" "$scripts --read-only" '' --read-only \
-  '-v ./other.properties:/other.properties --entrypoint kafka-server-start -- /other.properties'; do
-  name=kept$((++n))
-  run $name -v kept:/data $options
+cat >settings/1.sh <<'END'
+mkdir /tmp/once
+sed -i '$a authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer' $KAFKA_CONF_FILE
+echo allow.everyone.if.no.acl.found=true >>$KAFKA_CONF_FILE
+kafka_server_conf_set num.partitions 2
+exit 0
+END
+mkdir config
+printf num.partitions=5 >config/server.properties
+scripts='-v ./settings:/docker-entrypoint-initdb.d' setup=/opt/bitnami/scripts/kafka/setup.sh
+configured() {
+  local name=configured$((++n))
+  run $name -v kept:/bitnami/kafka $scripts "$@"
   started $name
-  inside $name 'kafka-acls --bootstrap-server localhost:9092 --list'
+  inside $name 'test -d /tmp/once && kafka-acls --bootstrap-server localhost:9092 --list'
   inside $name "kafka-topics --bootstrap-server localhost:9092 --create --topic $name"
   inside $name "kafka-topics --bootstrap-server localhost:9092 --describe --topic $name | grep 'PartitionCount: 2'"
   stop $name
-done
-is "$(wc -l <kept.volume/.init_scripts.properties)" 3
+}
+configured
+configured KAFKA_CFG_NUM_PARTITIONS=4
+configured -- bash -c "$setup && exec /run.sh"
+configured -- bash -c "echo num.partitions=6 >/opt/bitnami/kafka/config/server.properties && exec /run.sh"
+configured -v ./config:/bitnami/kafka/config:ro
+rm -r kept.volume/data
+configured
+configured -- bash -c "$setup && rm -r /tmp/once /bitnami/kafka/data && exec /run.sh"
 
-# Of a derived image's config file, only the changes are saved. A mounted file keeps them itself.
-conf=/opt/bitnami/kafka/config/server.properties
-run derived -v derived:/data $scripts -- bash -c "echo log.retention.hours=5 >$conf; /opt/bitnami/scripts/kafka/setup.sh"
-exits derived 0
-cmp {kept,derived}.volume/.init_scripts.properties
-chmod 666 other.properties
-for target in $conf /bitnami/kafka/config/server.properties; do
-  name=mounted$((++n))
-  run $name -v $name:/data $scripts -v ./other.properties:$target -- /opt/bitnami/scripts/kafka/setup.sh
-  exits $name 0
-  grep authorizer other.properties
-  test ! -e $name.volume/.init_scripts.properties
-  echo num.partitions=5 >other.properties
+# The node does not start without those settings, until the user says so.
+for options in '' "$scripts --entrypoint chronik-server"; do
+  run refused$((++n)) -v kept:/bitnami/kafka $options
+  exits refused$n 2 'delete /bitnami/kafka/data/.needs_init_scripts'
 done
+rm kept.volume/data/.needs_init_scripts
+run released -v kept:/bitnami/kafka
+started released
+stop released
+
+# A corrected script takes effect in the same container.
+mkdir -m 777 typo
+echo 'kafka_server_conf_set num.partitions typo' >typo/1.sh
+run corrected -v ./typo:/docker-entrypoint-initdb.d -- \
+  bash -c '! /run.sh && sed -i s/typo/2/ /docker-entrypoint-initdb.d/1.sh && exec /run.sh'
+started corrected
+stop corrected
 
 # A script may run a temporary node.
 mkdir temporary
@@ -93,18 +107,15 @@ logs seeded msg=stopped
 healthy seeded 'kafka-topics --bootstrap-server localhost:9092 --list | grep seeded'
 inside seeded 'test ! -e /opt/bitnami/kafka/config/server.properties'
 stop seeded
-# The settings are also found if they move the data.
+
+# A script may move the data.
 mkdir moving
 echo 'kafka_server_conf_set log.dirs /bitnami/kafka/logs' >moving/1.sh
-for options in '-v ./moving:/docker-entrypoint-initdb.d'{,} --read-only; do
-  name=moved$((++n))
-  run $name -v moved:/bitnami/kafka $options
+for name in moved{1,2}; do
+  run $name -v moved:/bitnami/kafka -v ./moving:/docker-entrypoint-initdb.d
   started $name
   inside $name 'test -e /bitnami/kafka/logs/format.json -a ! -e /bitnami/kafka/data/format.json'
   stop $name
 done
-
-# Settings that cannot be saved stop the container.
-mkdir of-root
-run unsaved -v ./of-root:/data -v ./moving:/docker-entrypoint-initdb.d
-exits unsaved 1 'Cannot save the settings'
+run unmoved -v moved:/bitnami/kafka
+exits unmoved 2 'init scripts configure this node'
