@@ -136,8 +136,8 @@ func (c *clientConn) fail(err error) {
 	}
 }
 
-// AnyBroker returns the address of a random broker.
-func (c *Client) AnyBroker() string {
+// anyBroker returns the address of a random broker.
+func (c *Client) anyBroker() string {
 	brokers := c.cluster.brokers()
 	return KafkaAddr(brokers[c.cluster.Rand.IntN(len(brokers))].ID)
 }
@@ -146,7 +146,7 @@ func (c *Client) AnyBroker() string {
 func (c *Client) coordinator(group string, then func(addr string)) {
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.Version, req.CoordinatorKey = 2, group
-	c.Ask(c.AnyBroker(), req, func(r kmsg.Response, err error) {
+	c.Ask(c.anyBroker(), req, func(r kmsg.Response, err error) {
 		if err != nil || r.(*kmsg.FindCoordinatorResponse).ErrorCode != 0 {
 			then("")
 			return
@@ -164,7 +164,7 @@ func (c *Client) leader(topic string, partition int32, then func(addr string)) {
 	t := kmsg.NewMetadataRequestTopic()
 	t.Topic = &topic
 	req.Topics = append(req.Topics, t)
-	c.Ask(c.AnyBroker(), req, func(r kmsg.Response, err error) {
+	c.Ask(c.anyBroker(), req, func(r kmsg.Response, err error) {
 		if err != nil {
 			then("")
 			return

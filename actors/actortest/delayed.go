@@ -83,7 +83,7 @@ func (d *Delayed) fetch() {
 	req.MaxWaitMillis = 500
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: delayedTopic, Partitions: []kmsg.FetchRequestTopicPartition{
 		{FetchOffset: d.next, PartitionMaxBytes: 1 << 20, CurrentLeaderEpoch: -1}}}}
-	d.client.Ask(d.client.AnyBroker(), req, func(resp kmsg.Response, err error) {
+	d.client.Ask(d.client.anyBroker(), req, func(resp kmsg.Response, err error) {
 		if f, ok := resp.(*kmsg.FetchResponse); ok && err == nil && len(f.Topics) > 0 {
 			d.take(&f.Topics[0].Partitions[0])
 		}

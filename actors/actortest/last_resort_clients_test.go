@@ -95,7 +95,7 @@ func (w *lossClients) move(partition int32) {
 	req.TimeoutMillis = 3000
 	req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: "t",
 		Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: partition, Replicas: replicas}}}}
-	w.client.Ask(w.client.AnyBroker(), req, func(kmsg.Response, error) {})
+	w.client.Ask(w.client.anyBroker(), req, func(kmsg.Response, error) {})
 }
 
 // elect asks for unclean elections of all partitions, as long as electing is set.
@@ -108,7 +108,7 @@ func (w *lossClients) elect() {
 	req.ElectionType = 1
 	req.TimeoutMillis = 2000
 	req.Topics = nil
-	w.client.Ask(w.client.AnyBroker(), req, func(kmsg.Response, error) { w.c.After(5*pause, w.elect) })
+	w.client.Ask(w.client.anyBroker(), req, func(kmsg.Response, error) { w.c.After(5*pause, w.elect) })
 }
 
 // awaitAcks waits until every partition has acknowledged another record.
@@ -136,7 +136,7 @@ func (w *lossClients) settle(f *Faults) {
 
 func (w *lossClients) producerID() (id int64) {
 	req := kmsg.NewPtrInitProducerIDRequest()
-	w.Ask(w.client.AnyBroker, req, func(r kmsg.Response) bool {
+	w.Ask(w.client.anyBroker, req, func(r kmsg.Response) bool {
 		id = r.(*kmsg.InitProducerIDResponse).ProducerID
 		return r.(*kmsg.InitProducerIDResponse).ErrorCode == 0
 	})

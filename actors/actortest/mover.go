@@ -59,7 +59,7 @@ func (m *Mover) send(partition int32, replicas []int32) {
 	t.Partitions = append(t.Partitions, p)
 	req.Topics = append(req.Topics, t)
 	again := func() { m.w.c.After(pause, func() { m.send(partition, replicas) }) }
-	m.client.Ask(m.client.AnyBroker(), req, func(r kmsg.Response, err error) {
+	m.client.Ask(m.client.anyBroker(), req, func(r kmsg.Response, err error) {
 		if err != nil {
 			again()
 			return

@@ -47,7 +47,7 @@ func (c *Cluster) eachLinkTo(other *Cluster, f func(from, to int)) {
 // Await sends a request to a broker, or to a random one if addr is "", and runs the world until it has a result.
 func (c *Client) Await(addr string, req kmsg.Request) (resp kmsg.Response, err error) {
 	if addr == "" {
-		addr = c.AnyBroker()
+		addr = c.anyBroker()
 	}
 	c.Ask(addr, req, func(r kmsg.Response, e error) { resp, err = r, e })
 	if !c.cluster.RunUntil(2*clientRequest, func() bool { return resp != nil || err != nil }) {

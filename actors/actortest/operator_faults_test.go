@@ -69,7 +69,7 @@ func (o *operator) electUnclean() bool {
 	survivor.Return()
 	req := &kmsg.ElectLeadersRequest{Version: 2, ElectionType: 1, TimeoutMillis: 2000,
 		Topics: []kmsg.ElectLeadersRequestTopic{{Topic: name, Partitions: []int32{0}}}}
-	s.Ask(s.client.AnyBroker, req, func(kmsg.Response) bool {
+	s.Ask(s.client.anyBroker, req, func(kmsg.Response) bool {
 		return s.Newest().ByGroup[p.Group].Partition.Generation > p.Generation
 	})
 	for _, n := range s.c.Nodes {

@@ -74,7 +74,7 @@ func (s *site) place(topic string, id kafka.NodeID) {
 	}
 	req := &kmsg.AlterPartitionAssignmentsRequest{TimeoutMillis: 3000, Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{
 		{Topic: topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: target}}}}}
-	s.Ask(s.client.AnyBroker, req, func(kmsg.Response) bool {
+	s.Ask(s.client.anyBroker, req, func(kmsg.Response) bool {
 		p := s.metadata(topic).Partitions[0]
 		return p.Target == nil && slices.Contains(p.Replicas, id)
 	})
@@ -211,7 +211,7 @@ func (o *operator) putNodeBack() bool {
 
 // deploy creates a topic that exists, and makes other changes to the metadata. The responses do not matter.
 func (s *site) deploy(topic string) {
-	s.once(s.client.AnyBroker(), &kmsg.CreateTopicsRequest{Version: 5, TimeoutMillis: 200,
+	s.once(s.client.anyBroker(), &kmsg.CreateTopicsRequest{Version: 5, TimeoutMillis: 200,
 		Topics: []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: 1, ReplicationFactor: 3}}})
 	for _, n := range s.controllers() {
 		n.setMaintenance(s.c.brokers()[0], true)

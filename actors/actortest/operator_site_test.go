@@ -63,7 +63,7 @@ func (s *site) alter(topic string, configs ...string) {
 		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: c[0], Value: &c[1]})
 	}
 	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
-	s.Ask(s.client.AnyBroker, req, func(r kmsg.Response) bool {
+	s.Ask(s.client.anyBroker, req, func(r kmsg.Response) bool {
 		a := r.(*kmsg.IncrementalAlterConfigsResponse).Resources[0]
 		if kerror.Code(a.ErrorCode) == kerror.InvalidConfig {
 			s.c.Fail("altering %s: %s", topic, *a.ErrorMessage)
@@ -114,7 +114,7 @@ type siteTransaction struct {
 // begin returns nil if any of its requests fails.
 func (s *site) begin(topics []string) *siteTransaction {
 	x := &siteTransaction{id: fmt.Sprint("txn-", s.c.Rand.IntN(3))}
-	found, ok := s.once(s.client.AnyBroker(),
+	found, ok := s.once(s.client.anyBroker(),
 		&kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: x.id, CoordinatorType: 1}).(*kmsg.FindCoordinatorResponse)
 	if !ok || found.ErrorCode != 0 {
 		return nil

@@ -192,7 +192,7 @@ func newOperator(t *testing.T, seed uint64, nodes layout, counts map[string]int)
 	s.Boot()
 	s.c.awaitBrokers()
 	s.AwaitWritable()
-	s.Ask(s.client.AnyBroker, CreateACLRequest((&revocation{topic: deniedTopic}).deny(), acl.ACL{Resource: acl.Topic,
+	s.Ask(s.client.anyBroker, CreateACLRequest((&revocation{topic: deniedTopic}).deny(), acl.ACL{Resource: acl.Topic,
 		Pattern: acl.Literal, Name: "*", Principal: acl.Everyone, Host: "*", Operation: acl.All, Permission: acl.Allow}),
 		func(r kmsg.Response) bool { return r.(*kmsg.CreateACLsResponse).Results[0].ErrorCode == 0 })
 	o.create(s, &topicModel{tiered: true})

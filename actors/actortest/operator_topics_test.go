@@ -110,7 +110,7 @@ func (o *operator) deleteTopic() bool {
 	}
 	delete(s.topics, name)
 	s.deleted = append(s.deleted, t.id)
-	s.Ask(s.client.AnyBroker, &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: 3000, TopicNames: []string{name}},
+	s.Ask(s.client.anyBroker, &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: 3000, TopicNames: []string{name}},
 		func(kmsg.Response) bool { return s.Newest().Topics[name] == nil })
 	return true
 }

@@ -26,15 +26,15 @@ func (s *site) keepDeleted(d time.Duration) {
 		ResourceType: kmsg.ConfigResourceTypeBroker,
 		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
 			{Name: config.DeletedTopicRetention, Value: new(fmt.Sprint(d.Milliseconds()))}}}}}
-	s.Ask(s.client.AnyBroker, req, func(kmsg.Response) bool {
+	s.Ask(s.client.anyBroker, req, func(kmsg.Response) bool {
 		return !slices.ContainsFunc(s.c.Nodes, func(n *Node) bool { return n.Handle.Node.Config().DeletedTopicRetention != d })
 	})
 }
 
 func (s *site) undoCoordinator() string {
-	found, ok := s.once(s.client.AnyBroker(), &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: undoGroup}).(*kmsg.FindCoordinatorResponse)
+	found, ok := s.once(s.client.anyBroker(), &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: undoGroup}).(*kmsg.FindCoordinatorResponse)
 	if !ok || found.ErrorCode != 0 {
-		return s.client.AnyBroker()
+		return s.client.anyBroker()
 	}
 	return KafkaAddr(int(found.NodeID))
 }
@@ -114,7 +114,7 @@ func (o *operator) softDelete(s *site, name string, keep time.Duration, recreate
 
 func (s *site) deleteKept(name string) {
 	s.moveToSoftDeleted(name)
-	s.Ask(s.client.AnyBroker, &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: 3000, TopicNames: []string{name}},
+	s.Ask(s.client.anyBroker, &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: 3000, TopicNames: []string{name}},
 		func(kmsg.Response) bool { return s.Newest().Topics[name] == nil })
 }
 
@@ -211,7 +211,7 @@ func TestSoftDeletedTopics(t *testing.T) {
 			o.checkTables()
 			dir := s.tableDirs()[topic]
 			o.softDelete(s, topic, time.Hour, false)
-			resp := s.once(s.client.AnyBroker(), fetchFrom(s.Newest().SortedSoftDeleted()[0].Name, 0, 0)).(*kmsg.FetchResponse)
+			resp := s.once(s.client.anyBroker(), fetchFrom(s.Newest().SortedSoftDeleted()[0].Name, 0, 0)).(*kmsg.FetchResponse)
 			if code := kerror.Code(resp.Topics[0].Partitions[0].ErrorCode); code != kerror.UnknownTopicOrPartition {
 				o.t.Errorf("a fetch by the hidden name got %v", code)
 			}

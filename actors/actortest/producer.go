@@ -62,7 +62,7 @@ type flying struct {
 func (p *Producer) init() {
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.Version, req.ProducerID, req.ProducerEpoch = 4, -1, -1
-	p.client.Ask(p.client.AnyBroker(), req, func(r kmsg.Response, err error) {
+	p.client.Ask(p.client.anyBroker(), req, func(r kmsg.Response, err error) {
 		if err != nil || r.(*kmsg.InitProducerIDResponse).ErrorCode != 0 {
 			p.w.c.After(pause, p.init)
 			return

@@ -79,7 +79,7 @@ func (r *Registrar) register(client *Client) {
 	}
 	next := func() { r.w.c.After(r.think, func() { r.register(client) }) }
 	client.leader(typedTopic, 0, func(leader string) {
-		client.askRegistry(client.AnyBroker, "POST", subject+"/versions", text, func(s schemaapi.Schema, err *schemaapi.Error) {
+		client.askRegistry(client.anyBroker, "POST", subject+"/versions", text, func(s schemaapi.Schema, err *schemaapi.Error) {
 			if old := r.named[s.ID]; err != nil || old != "" {
 				r.w.c.Fail("registering %s: error %v, or id %d, which named %q", name, err, s.ID, old)
 			}
@@ -90,8 +90,8 @@ func (r *Registrar) register(client *Client) {
 				r.read(client, s.ID, next)
 				return
 			}
-			client.askRegistry(client.AnyBroker, "DELETE", subject, "", func(schemaapi.Schema, *schemaapi.Error) {
-				client.askRegistry(client.AnyBroker, "DELETE", subject+"?permanent=true", "",
+			client.askRegistry(client.anyBroker, "DELETE", subject, "", func(schemaapi.Schema, *schemaapi.Error) {
+				client.askRegistry(client.anyBroker, "DELETE", subject+"?permanent=true", "",
 					func(schemaapi.Schema, *schemaapi.Error) { next() })
 			})
 		})
@@ -99,7 +99,7 @@ func (r *Registrar) register(client *Client) {
 }
 
 func (r *Registrar) read(client *Client, id int32, then func()) {
-	client.askRegistry(client.AnyBroker, "GET", fmt.Sprint("/schemas/ids/", id), "", func(s schemaapi.Schema, err *schemaapi.Error) {
+	client.askRegistry(client.anyBroker, "GET", fmt.Sprint("/schemas/ids/", id), "", func(s schemaapi.Schema, err *schemaapi.Error) {
 		if s.Text != r.named[id] {
 			r.w.c.Fail("id %d was acknowledged for %s, and now names %q (%v)", id, r.named[id], s.Text, err)
 		}
@@ -128,7 +128,7 @@ func (r *Registrar) compact(admin *Client) {
 	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic,
 		ResourceName: cluster.SchemasTopic, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
 			{Name: "segment.ms", Value: &r.w.c.Knobs.SegmentMillis}}}}
-	admin.Ask(admin.AnyBroker(), req, func(resp kmsg.Response, err error) {
+	admin.Ask(admin.anyBroker(), req, func(resp kmsg.Response, err error) {
 		if !r.w.stopped && (err != nil || resp.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode != 0) {
 			r.w.c.After(5*pause, func() { r.compact(admin) })
 		}

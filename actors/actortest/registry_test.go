@@ -80,7 +80,7 @@ func TestRegistryFailover(t *testing.T) {
 	others[0].Crash()
 	w.expectSchema(others[1], kept, "kept") // from its cache
 	found := ""
-	w.client.askRegistry(w.client.AnyBroker, "GET", "/subjects/next/versions/1", "",
+	w.client.askRegistry(w.client.anyBroker, "GET", "/subjects/next/versions/1", "",
 		func(s schemaapi.Schema, _ *schemaapi.Error) { found = s.Text })
 	w.c.AwaitProblem(t, health.RegistryUnavailable, "time out")
 	leader.Start()

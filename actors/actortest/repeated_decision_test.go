@@ -48,7 +48,7 @@ func newSameEpoch(t *testing.T, nodes int) *sameEpoch {
 	p := &sameEpoch{lossClients: &lossClients{Scene: newScene(t, c, "producer")}}
 	p.client.CreateTopic("t", 1, 1, func() {})
 	for kind := range int8(2) {
-		p.Ask(p.client.AnyBroker, &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "g", CoordinatorType: kind},
+		p.Ask(p.client.anyBroker, &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "g", CoordinatorType: kind},
 			func(r kmsg.Response) bool { return r.(*kmsg.FindCoordinatorResponse).ErrorCode == 0 })
 	}
 	p.Await("the topic", func() bool { return p.Newest().Topics["t"] != nil })
@@ -75,7 +75,7 @@ func (p *sameEpoch) place(topic string, nodes ...int32) {
 		req := &kmsg.AlterPartitionAssignmentsRequest{TimeoutMillis: 3000,
 			Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic,
 				Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: replicas}}}}}
-		p.Ask(p.client.AnyBroker, req, func(r kmsg.Response) bool {
+		p.Ask(p.client.anyBroker, req, func(r kmsg.Response) bool {
 			return r.(*kmsg.AlterPartitionAssignmentsResponse).ErrorCode == 0
 		})
 		p.Await("the move of "+topic, func() bool {

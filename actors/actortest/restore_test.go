@@ -242,7 +242,7 @@ func restoreDeletedTopics(l *lostCluster) {
 	req.Version = 5
 	req.TimeoutMillis = 3000
 	req.TopicNames = []string{"t", ledgerTopic}
-	w.Ask(w.client.AnyBroker, req, func(kmsg.Response) bool { return w.Newest().Topics["t"] == nil })
+	w.Ask(w.client.anyBroker, req, func(kmsg.Response) bool { return w.Newest().Topics["t"] == nil })
 	w.c.Objects.Before = nil
 	w.Await("readiness", func() bool { return w.ready(n) == "" })
 	w.c.RunFor(time.Second)
@@ -346,7 +346,7 @@ func (w *lossClients) awaitLeaderOn(topic string, nodes ...kafka.NodeID) {
 	if len(nodes) == 1 {
 		req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic,
 			Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{int32(nodes[0])}}}}}
-		w.Ask(w.client.AnyBroker, req, func(r kmsg.Response) bool {
+		w.Ask(w.client.anyBroker, req, func(r kmsg.Response) bool {
 			return r.(*kmsg.AlterPartitionAssignmentsResponse).ErrorCode == 0
 		})
 	}

@@ -150,3 +150,6 @@ func (w *Scene) AskRegistry(n *Node, method, path, text string) (s schemaapi.Sch
 	w.Await(method+" "+path, func() bool { return done })
 	return s, err
 }
+
+// AnyBroker returns the address of a random broker, for Scene.Ask.
+func (c *Client) AnyBroker() string { return c.anyBroker() }

@@ -87,7 +87,7 @@ func Insist(c *Cluster, req kmsg.Request, then func()) {
 	admin := c.NewClient("admin")
 	var try func()
 	try = func() {
-		admin.Ask(admin.AnyBroker(), req, func(resp kmsg.Response, _ error) {
+		admin.Ask(admin.anyBroker(), req, func(resp kmsg.Response, _ error) {
 			acls, _ := resp.(*kmsg.CreateACLsResponse)
 			topics, _ := resp.(*kmsg.CreateTopicsResponse)
 			if (acls != nil && acls.Results[0].ErrorCode == 0) ||

@@ -108,7 +108,7 @@ func (g *Sharing) configure() {
 			{Name: config.RetryBackoffMax, Value: new(fmt.Sprint(b.Max.Milliseconds()))}}...)
 	}
 	req.Resources = append(req.Resources, r)
-	g.admin.Ask(g.admin.AnyBroker(), req, func(r kmsg.Response, err error) {
+	g.admin.Ask(g.admin.anyBroker(), req, func(r kmsg.Response, err error) {
 		if err != nil || r.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode != 0 {
 			g.w.c.After(pause, g.configure)
 			return

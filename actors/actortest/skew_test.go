@@ -95,7 +95,7 @@ func TestSkewedClockOfTheOnlySurvivor(t *testing.T) {
 
 func (u unequal) createInternalTopics() {
 	for kind := range int8(2) {
-		u.Ask(u.client.AnyBroker, &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "x", CoordinatorType: kind},
+		u.Ask(u.client.anyBroker, &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "x", CoordinatorType: kind},
 			func(r kmsg.Response) bool { return r.(*kmsg.FindCoordinatorResponse).ErrorCode == 0 })
 	}
 }

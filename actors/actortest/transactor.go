@@ -106,7 +106,7 @@ func (s *txnSession) find(t target, then func(addr string)) {
 	default:
 		req := kmsg.NewPtrFindCoordinatorRequest()
 		req.Version, req.CoordinatorKey, req.CoordinatorType = 2, s.id.name, 1
-		s.client.Ask(s.client.AnyBroker(), req, func(r kmsg.Response, err error) {
+		s.client.Ask(s.client.anyBroker(), req, func(r kmsg.Response, err error) {
 			if err != nil || r.(*kmsg.FindCoordinatorResponse).ErrorCode != 0 {
 				then("")
 				return

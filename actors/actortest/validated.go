@@ -35,7 +35,7 @@ func (p *validatedProducer) round() {
 	}
 	p.rounds++
 	path, text := "/subjects/"+validatedTopic+"-value/versions", fixedSchema(fmt.Sprint("v", p.rounds))
-	p.client.askRegistry(p.client.AnyBroker, "POST", path, text, func(s schemaapi.Schema, err *schemaapi.Error) {
+	p.client.askRegistry(p.client.anyBroker, "POST", path, text, func(s schemaapi.Schema, err *schemaapi.Error) {
 		if err != nil {
 			p.w.c.Fail("registering %s: %v", text, err)
 			return

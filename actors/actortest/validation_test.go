@@ -144,7 +144,7 @@ func TestValidationNeedsLevel4(t *testing.T) {
 	req := &kmsg.CreateTopicsRequest{Version: 5, TimeoutMillis: 3000, Topics: []kmsg.CreateTopicsRequestTopic{{
 		Topic: validatedTopic, NumPartitions: 1, ReplicationFactor: 1,
 		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: config.ValidateValues, Value: new("true")}}}}}
-	w.Ask(w.client.AnyBroker, req, func(r kmsg.Response) bool {
+	w.Ask(w.client.anyBroker, req, func(r kmsg.Response) bool {
 		text := r.(*kmsg.CreateTopicsResponse).Topics[0].ErrorMessage
 		return text != nil && strings.Contains(*text, "cluster upgrade")
 	})

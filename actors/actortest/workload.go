@@ -74,7 +74,7 @@ func (c *Client) CreateTopicWith(topic string, partitions int32, replicas int16,
 	again := func() {
 		c.cluster.After(pause, func() { c.CreateTopicWith(topic, partitions, replicas, configs, then) })
 	}
-	c.Ask(c.AnyBroker(), req, func(r kmsg.Response, err error) {
+	c.Ask(c.anyBroker(), req, func(r kmsg.Response, err error) {
 		if err != nil {
 			again()
 			return
