@@ -203,7 +203,8 @@ func (svc *ClusterService) LookAtQuorum(ctx context.Context, v *View) (known []i
 	case errors.Is(err, context.DeadlineExceeded) && timeout < quorumLeaderTimeout: // too short to rule out an election
 		err = fmt.Errorf("no leader answered within %v", timeout)
 	case errors.Is(err, context.DeadlineExceeded):
-		err = fmt.Errorf("no leader, which needs a majority of the voters; %s", availability.NoQuorum())
+		err = fmt.Errorf("no leader, which needs a majority of the voters; if they are running, check the network; otherwise %s",
+			availability.NoQuorum())
 	}
 	if err != nil {
 		v.Quorum = QuorumView{Err: err, Leader: -1}

@@ -13,7 +13,7 @@ import (
 // GapEnd returns the end of the range from offset on that provably contains no batch, or offset itself if there is no proof.
 // The proof is the next batch's base offset or, at the end of the log, the leader's LogTail response.
 func (svc *RecordService) GapEnd(ctx context.Context, t kadm.TopicDetail, partition int32, offset int64) (int64, error) {
-	p, err := svc.fetchOne(ctx, t, partition, offset, 1, false)
+	p, err := svc.fetchOne(ctx, fetchOf(t, partition, offset, 1, false))
 	if err != nil {
 		return offset, err
 	}

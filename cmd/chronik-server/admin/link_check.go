@@ -252,7 +252,7 @@ const currentFormat = 2
 // formatAt returns the magic byte of the batch at an offset, which all formats have in the same place.
 func (svc *LinkService) formatAt(ctx context.Context, t kadm.TopicDetail, partition int32, offset int64) (int8, error) {
 	const magicAt = 16
-	p, err := svc.client.Records.fetchOne(ctx, t, partition, offset, 1, false)
+	p, err := svc.client.Records.fetchOne(ctx, fetchOf(t, partition, offset, 1, false))
 	if len(p.RecordBatches) > magicAt {
 		return int8(p.RecordBatches[magicAt]), nil
 	}

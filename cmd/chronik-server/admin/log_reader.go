@@ -142,7 +142,7 @@ func (r *logReader) decode(chunk message.LogChunk) error {
 // readChunk fetches once, checks the CRCs, and skips a proven gap. A corrupt first batch is an ErrConflict.
 func (svc *RecordService) readChunk(ctx context.Context, t kadm.TopicDetail, req message.LinkReadRequest, maxBytes int32, committed bool,
 ) (chunk message.LogChunk, err error) {
-	p, err := svc.fetchOne(ctx, t, req.Partition, req.Offset, maxBytes, committed)
+	p, err := svc.fetchOne(ctx, fetchOf(t, req.Partition, req.Offset, maxBytes, committed))
 	if err != nil {
 		return chunk, err
 	}

@@ -77,3 +77,17 @@ func TestRescueRepeatsAnEmptyFetchFromKafka(t *testing.T) {
 		}
 	})
 }
+
+func TestPeekDoesNotWaitForAQuota(t *testing.T) {
+	fakeNode{amend: func(resp kmsg.Response) {
+		if r, ok := resp.(*kmsg.FetchResponse); ok {
+			answerFetch(r, 0, false)
+			r.ThrottleMillis = 10_000
+		}
+	}}.run(t, time.Minute, func(ctx context.Context, c *Client) {
+		topic, _ := c.topic(ctx, "t")
+		if _, err := c.Records.peek(ctx, topic, 0, 0, 5, readUncommitted); !errors.Is(err, kerr.OffsetNotAvailable) {
+			t.Errorf("got %v", err)
+		}
+	})
+}

@@ -229,7 +229,9 @@ func (svc *RecordService) peek(ctx context.Context, t kadm.TopicDetail, partitio
 		opts.IsolationLevel = kgo.ReadCommitted()
 	}
 	for from < end {
-		raw, err := svc.fetchOne(ctx, t, partition, from, 16<<10, isolation == readCommitted)
+		fetch := fetchOf(t, partition, from, 16<<10, isolation == readCommitted)
+		fetch.failIfThrottled = true
+		raw, err := svc.fetchOne(ctx, fetch)
 		if err != nil {
 			return nil, err
 		}

@@ -38,6 +38,8 @@ type Fetch struct {
 	Offsets                  map[int32]int64
 	MaxBytes, PartitionBytes int32
 	Committed                bool
+	// failIfThrottled returns kerr.OffsetNotAvailable instead of waiting for a quota.
+	failIfThrottled bool
 }
 
 // FetchAt reads once from one leader. It decodes no batch, so that the caller can bound the memory for that.
@@ -69,18 +71,24 @@ func (svc *RecordService) FetchAt(ctx context.Context, leader int32, f Fetch) (o
 		if resp.ThrottleMillis == 0 || resp.ErrorCode != 0 || slices.ContainsFunc(out, hasBatches) {
 			return out, kerr.ErrorForCode(resp.ErrorCode)
 		}
+		if f.failIfThrottled {
+			return nil, kerr.OffsetNotAvailable
+		}
 	}
 }
 
+func fetchOf(t kadm.TopicDetail, partition int32, offset int64, maxBytes int32, committed bool) Fetch {
+	return Fetch{Topic: t, Partitions: []int32{partition}, Offsets: map[int32]int64{partition: offset},
+		MaxBytes: maxBytes, PartitionBytes: maxBytes, Committed: committed}
+}
+
 // fetchOne is FetchAt for one partition. The partition's error code becomes the error.
-func (svc *RecordService) fetchOne(ctx context.Context, t kadm.TopicDetail, partition int32, offset int64, maxBytes int32, committed bool,
-) (p kmsg.FetchResponseTopicPartition, err error) {
-	leader, err := partitionLeader(t, partition)
+func (svc *RecordService) fetchOne(ctx context.Context, f Fetch) (p kmsg.FetchResponseTopicPartition, err error) {
+	leader, err := partitionLeader(f.Topic, f.Partitions[0])
 	if err != nil {
 		return p, err
 	}
-	all, err := svc.FetchAt(ctx, leader, Fetch{Topic: t, Partitions: []int32{partition}, Offsets: map[int32]int64{partition: offset},
-		MaxBytes: maxBytes, PartitionBytes: maxBytes, Committed: committed})
+	all, err := svc.FetchAt(ctx, leader, f)
 	if err != nil || len(all) != 1 {
 		return p, cmp.Or[error](err, kerr.UnknownServerError)
 	}

@@ -80,7 +80,7 @@ func (t *TimestampRepair) reread(ctx context.Context, p TopicPartition, records 
 		topic, err := t.client.topic(ctx, p.Topic)
 		for err == nil && len(records) > 0 {
 			var got kmsg.FetchResponseTopicPartition
-			got, err = t.client.Records.fetchOne(ctx, topic, p.Partition, records[0].Offset, maxFetchBytes, false)
+			got, err = t.client.Records.fetchOne(ctx, fetchOf(topic, p.Partition, records[0].Offset, maxFetchBytes, false))
 			before := len(records)
 			records = restoreTimestamps(records, got.RecordBatches)
 			if len(records) == before {

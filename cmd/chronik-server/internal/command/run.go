@@ -178,8 +178,9 @@ func (r *Run) CheckSeeds() error {
 	if err != nil {
 		return err
 	}
-	r.seedsChecked = true
-	return r.PreferQuorum(r.Client, r.Seeds)
+	err = r.PreferQuorum(r.Client, r.Seeds)
+	r.seedsChecked = err == nil // a caller that ignores the error must get it again
+	return err
 }
 
 // TimeoutOr returns --timeout if it was given, for a wait that has a default of its own.

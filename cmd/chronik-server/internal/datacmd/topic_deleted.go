@@ -90,7 +90,7 @@ func undeleteTopic(r *command.Run) error {
 	found, err := findDeleted(r)
 	switch {
 	case errors.Is(err, admin.ErrNotFound):
-		return fmt.Errorf("%w; if the cluster has restore points, see `help backup restore-topic`", err)
+		return fmt.Errorf("%w; only a restore point or a mirror can bring it back; see `chronik-server help disaster-recovery`", err)
 	case err != nil:
 		return err
 	case len(found) > 1: // the newest is often an empty one that a producer has created
