@@ -22,7 +22,7 @@ follow() {
 }
 
 # follow_link TEXT follows the link with that text in production.md.
-follow_link() { follow "$(sed -n "s/.*\[$1\](\([^)]*\)).*/\1/p" "$docs/guides/production.md")"; }
+follow_link() { follow "$(sed -n "s/.*\[$1\](\([^)]*\)).*/\1/p" "$docs/production.md")"; }
 
 # configure FILE installs the machine's version of a server.properties.
 configure() {
