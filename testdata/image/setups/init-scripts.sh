@@ -95,6 +95,17 @@ run corrected -v ./typo:/docker-entrypoint-initdb.d -- \
 started corrected
 stop corrected
 
+# Scripts can edit the settings of variables, but not remove them.
+run edited -v ./typo:/docker-entrypoint-initdb.d KAFKA_CFG_NUM_PARTITIONS=typo -- \
+  bash -c 'echo "sed -i s/typo/2/ \$KAFKA_CONF_FILE" >/docker-entrypoint-initdb.d/1.sh && exec /run.sh'
+started edited
+stop edited
+echo 'sed -i /num.partitions/d $KAFKA_CONF_FILE' >typo/1.sh
+for options in KAFKA_CFG_NUM_PARTITIONS=4 '-v ./config:/bitnami/kafka/config'; do
+  run removing$((++n)) -v ./typo:/docker-entrypoint-initdb.d $options
+  exits removing$n 1 'cannot remove settings.*: num.partitions$'
+done
+
 # A script may run a temporary node.
 mkdir temporary
 cat >temporary/1.sh <<'END'
@@ -102,7 +113,7 @@ kafka-server-start.sh /opt/bitnami/kafka/config/server.properties &
 kafka-topics.sh --bootstrap-server localhost:9092 --create --topic seeded
 kafka-server-stop.sh
 END
-run seeded -v ./temporary:/docker-entrypoint-initdb.d
+run seeded -v ./temporary:/docker-entrypoint-initdb.d KAFKA_CFG_NODE_ID=0 KAFKA_CFG_NO_SUCH_SETTING=1
 logs seeded msg=stopped
 healthy seeded 'kafka-topics --bootstrap-server localhost:9092 --list | grep seeded'
 inside seeded 'test ! -e /opt/bitnami/kafka/config/server.properties'
