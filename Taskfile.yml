@@ -110,7 +110,7 @@ tasks:
     cmds: [CHRONIK_SUITE=all go test -tags e2e -count=1 -run TestCheckerOnKafka -v ./cmd/internal/e2e/durability]
 
   bench:
-    desc: throughput, latency, CPU and bytes written, beside Apache Kafka and the bare disk; writes the tables in benchmarks.md; contributing.md lists its variables (50 minutes)
+    desc: throughput, latency, CPU and bytes written, beside Apache Kafka and the bare disk; writes the tables in benchmarks.md and the README's chart; contributing.md lists its variables (over an hour)
     deps: [build]
     cmds:
       - . .ci/env && CHRONIK_BINARY=${CHRONIK_BINARY:-$PWD/bin/chronik-server} CHRONIK_BENCH_ROWS=${CHRONIK_BENCH_ROWS:-all} CHRONIK_SUITE=benchmark go test -tags e2e -count=1 -timeout 2h -run '^TestBench$' -v ./cmd/internal/e2e/bench

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // StopAll sends SIGTERM to all nodes, and expects each to exit with 0 within 5 seconds.
@@ -116,4 +117,28 @@ func LeadersAt(t testing.TB, topic string, addrs ...string) (leaders, epochs, pr
 		preferred[p.Partition] = p.Replicas[0]
 	}
 	return leaders, epochs, preferred, nil
+}
+
+// Resumed returns the time from now until a new leader of a topic's partition 0 has acknowledged a record. others are
+// the addresses of all nodes but the former leader.
+func Resumed(t testing.TB, others []string, topic string, former int32) time.Duration {
+	t.Helper()
+	from := time.Now()
+	Eventually(t, 30*time.Second, "another leader of "+topic, func() error {
+		leaders, _, _, err := LeadersAt(t, topic, others...)
+		if err == nil && (leaders[0] < 0 || leaders[0] == former) {
+			err = fmt.Errorf("%d leads", leaders[0])
+		}
+		return err
+	})
+	cl := Client(t, others, kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0), kgo.DisableIdempotentWrite(),
+		kgo.MetadataMinAge(10*time.Millisecond), kgo.RequestRetries(3000),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }))
+	defer cl.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	defer cancel()
+	if err := cl.ProduceSync(ctx, &kgo.Record{Value: []byte("x")}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	return time.Since(from)
 }

@@ -34,6 +34,8 @@ type experiment struct {
 	once bool
 	// paired is set if the turns are paired turns, which warm up and repeat by themselves.
 	paired bool
+	// ownKafka is set if Kafka's turns start brokers of their own.
+	ownKafka bool
 }
 
 func (e experiment) nodeCount() int { return max(1, e.nodes) }
@@ -240,7 +242,11 @@ func (e experiment) report(t *testing.T, all samples, publish bool) string {
 	if publish {
 		file := e2e.ManualPage("internals/benchmarks.md")
 		before, _, after := cutSection(t, e2e.ReadText(t, file), e.name)
-		if err := os.WriteFile(file, []byte(before+e.section(results, measuredSetup(t))+after), 0o644); err != nil {
+		setup := measuredSetup(t)
+		if strings.Contains(before, "\n"+machine(t)+".\n") { // the page names its usual machine once
+			setup = strings.TrimSuffix(setup, " on "+machine(t))
+		}
+		if err := os.WriteFile(file, []byte(before+e.section(results, setup)+after), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}

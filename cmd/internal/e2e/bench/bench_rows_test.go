@@ -37,8 +37,9 @@ func benchRows() []experiment {
 		recentReadRow(), replayRow(), findTimeRow(), sparseReplayRow(), // and so do these
 		neighboursRow(), replicaMoveRow(), uploadRow(), manyReadersRow(), oneReaderRow(), backupRateRow(),
 		tablesRow(), cloudRow(), rebuildRow(), singleActorsRow(), writeAmplificationRow(), diskThroughputRow(), manyPartitionsRow(),
-		restProxyRow(), startUpRow(), clusterRow(), replicatedClientsRow(), keyedRateRow(), slowPartitionsRow(), slowKafkaRow(),
-		tableBacklogRow(), rollingRestartRow(), linkCopyRow(), linkLagRow(), linkLimitsRow(), linkIdleRow()}
+		restProxyRow(), startUpRow(), clusterRow(), clusterLatencyRow(), replicatedClientsRow(), keyedRateRow(),
+		slowPartitionsRow(), slowKafkaRow(), failoverRow(), tableBacklogRow(), rollingRestartRow(),
+		linkCopyRow(), linkLagRow(), linkLimitsRow(), linkIdleRow()}
 }
 
 // line returns a line with one figure of a turn of Chronik.
@@ -233,12 +234,19 @@ func measureConsumers(r *turnRun) {
 func clusterRow() experiment {
 	disk := diskTurn(3)
 	turn := producerTurn("3 nodes, 64 KB batches", (*turnRun).startWarm, 16, 64<<10, 8)
-	return experiment{name: "cluster", nodes: 3, either: true, optional: true,
+	return experiment{name: "cluster", nodes: 3, either: true,
 		turns:  []benchTurn{turn, disk, turn.on(sideKafka)},
 		method: "8 s at full speed, replication factor 3. The nodes share the disk and the CPUs.",
 		lines: []benchLine{
 			turn.line(figureRate).againstKafka().atLeast(1.3),
 			turn.line(figureRate).against("a third of the disk", disk).atLeast(0.8)}}
+}
+
+func clusterLatencyRow() experiment {
+	turn := producerTurn("3 nodes, 500 batches of 16 KB a second", (*turnRun).startWarm, 16, 16<<10, 15, "--rate", "500")
+	return experiment{name: "cluster-latency", nodes: 3, turns: []benchTurn{turn, turn.on(sideKafka)},
+		method: "15 s in open loop, replication factor 3.",
+		lines:  []benchLine{turn.line(figureP50).againstKafka(), turn.line(figureP99).againstKafka()}}
 }
 
 func startUpRow() experiment {

@@ -43,7 +43,7 @@ type benchOptions struct {
 }
 
 // TestBench measures the rows of benchRows that CHRONIK_BENCH_ROWS selects. Each row that is measured with the full
-// method replaces its lines in benchmarks.md.
+// method replaces its lines in benchmarks.md, from which the README's chart is drawn.
 func TestBench(t *testing.T) {
 	suite.Require(t, suite.Benchmark)
 	if os.Getenv("CHRONIK_BENCH_ROWS") == "" {
@@ -59,6 +59,7 @@ func TestBench(t *testing.T) {
 		}
 	}
 	fmt.Printf("All results, measured in %v:\n\n%s%s\n", time.Since(began).Round(time.Second), verdictsHeader, summary)
+	writeChart(t)
 }
 
 func readBenchOptions(t *testing.T) benchOptions {
@@ -133,7 +134,7 @@ type benchRun struct {
 // runRow measures and reports an experiment, and returns its verdicts. One that fails does not stop the others.
 func (b *benchRun) runRow(e experiment) (verdicts string) {
 	turns := slices.DeleteFunc(slices.Clone(e.turns), func(turn benchTurn) bool { return !b.selects(turn) })
-	usesKafka := slices.ContainsFunc(turns, func(turn benchTurn) bool { return turn.side == sideKafka })
+	usesKafka := !e.ownKafka && slices.ContainsFunc(turns, func(turn benchTurn) bool { return turn.side == sideKafka })
 	if !usesKafka || len(b.kafka) != e.nodeCount() {
 		b.stopKafka()
 	}
@@ -158,7 +159,7 @@ func (b *benchRun) measure(t *testing.T, e experiment, turns []benchTurn) sample
 		e.setup(shared)
 	}
 	for _, turn := range turns {
-		if turn.side == sideKafka && e.nodeCount() > 1 && !e.paired {
+		if turn.side == sideKafka && e.nodeCount() > 1 && !e.paired && !e.ownKafka {
 			b.rehearse(t, e, turn)
 		}
 	}
@@ -175,8 +176,8 @@ func (b *benchRun) measure(t *testing.T, e experiment, turns []benchTurn) sample
 				r.nodes, r.broker = shared.nodes, shared.broker
 			}
 			settleDisk(t, b.dir)
-			// A subtest ends its processes and deletes its directories.
-			if !t.Run(name, func(t *testing.T) {
+			// A subtest ends its processes and deletes its directories. Kafka would split their names at commas.
+			if !t.Run(strings.ReplaceAll(name, ",", ""), func(t *testing.T) {
 				r.t = t
 				percent := b.compilerLoad(func() { turn.measure(r) })
 				if turn.side == sideKafka {

@@ -3,7 +3,6 @@
 package replication
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"os"
@@ -11,8 +10,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/actors/actortest/suite"
 	"chronik/cmd/internal/e2e"
@@ -22,29 +19,13 @@ import (
 // others are asked: what is measured is the cluster, not how long a client waits for somebody who is silent.
 func resumed(t testing.TB, c *e2e.Cluster, topic string, without *e2e.Node) time.Duration {
 	t.Helper()
-	from := time.Now()
 	var others []string
 	for _, n := range c.Nodes {
 		if n != without {
 			others = append(others, n.Addr)
 		}
 	}
-	e2e.Eventually(t, 30*time.Second, "another leader of "+topic, func() error {
-		leaders, _, _, err := e2e.LeadersAt(t, topic, others...)
-		if err == nil && (leaders[0] < 0 || leaders[0] == int32(without.ID)) {
-			err = fmt.Errorf("%d leads", leaders[0])
-		}
-		return err
-	})
-	cl := e2e.Client(t, others, kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0), kgo.DisableIdempotentWrite(), kgo.MetadataMinAge(10*time.Millisecond), kgo.RequestRetries(3000),
-		kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }))
-	defer cl.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
-	defer cancel()
-	if err := cl.ProduceSync(ctx, &kgo.Record{Value: []byte("x")}).FirstErr(); err != nil {
-		t.Fatal(err)
-	}
-	return time.Since(from)
+	return e2e.Resumed(t, others, topic, int32(without.ID))
 }
 
 // cutOff drops the links between a node and all others, for a minute.
