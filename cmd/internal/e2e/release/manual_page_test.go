@@ -182,7 +182,7 @@ func TestQuotedFigures(t *testing.T) {
 	for _, section := range strings.Split(e2e.ReadText(t, e2e.ManualPage("internals/benchmarks.md")), "\n#")[1:] {
 		sections[anchors("#" + section)[0]] = section
 	}
-	quote := regexp.MustCompile(`\[([^\]]*)\]\([\w/-]*benchmarks\.md#([\w-]+)\)( \|.*)?`)
+	quote := regexp.MustCompile(`\[([^\]]*)\]\([\w./-]*benchmarks\.md#([\w-]+)\)( \|.*)?`)
 	number := regexp.MustCompile(` \d+(\.\d+)?\b`)
 	for _, page := range []string{manualPages(t)[0], e2e.ManualPage("reference/performance.md")} {
 		quotes := quote.FindAllStringSubmatch(e2e.ReadText(t, page), -1)
