@@ -22,7 +22,8 @@ func (l *loader) readInitSettings() error {
 		l.initSettingsErr = err
 		return nil
 	}
-	return l.putFile(initSettingsFile, raw, rankKafkaEnv)
+	_, err = l.putFile(initSettingsFile, raw, rankKafkaEnv)
+	return err
 }
 
 // requireInitSettings refuses to serve data without the settings of its init scripts, which may include an authorizer.
@@ -32,8 +33,8 @@ func (l *loader) requireInitSettings() {
 		return
 	}
 	marker := path.Join(l.s.DataDir, initNeededMarker)
-	if _, err := l.given.ReadFile(marker); err != nil {
-		return // an unreadable data directory is refused later, with better advice
+	if !l.exists(marker) {
+		return // an inaccessible data directory is refused later, with better advice
 	}
 	if !errors.Is(l.initSettingsErr, fs.ErrNotExist) {
 		l.fail("cannot read the settings of the init scripts: %w", l.initSettingsErr)
@@ -41,4 +42,13 @@ func (l *loader) requireInitSettings() {
 	}
 	l.fail("init scripts configure this node, but have not run in this container; mount them at /docker-entrypoint-initdb.d "+
 		"and use the image's entry point, or move their settings elsewhere and delete %s", marker)
+}
+
+// exists also finds a file that this user cannot read.
+func (l *loader) exists(name string) bool {
+	_, err := l.given.ReadFile(name)
+	if err != nil && l.given.EvalSymlinks != nil {
+		_, err = l.given.EvalSymlinks(name)
+	}
+	return err == nil
 }

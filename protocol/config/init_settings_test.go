@@ -15,6 +15,7 @@ func TestInitSettings(t *testing.T) {
 		{files: saved, env: "KAFKA_CFG_NUM_PARTITIONS=4", want: "2"},
 		{files: saved + needed, env: "CHRONIK_IN_IMAGE="},
 		{files: needed, refusal: "delete /data/" + initNeededMarker},
+		{files: needed + "=!", refusal: "delete /data/" + initNeededMarker},
 		{files: needed, env: "IN_INIT_SCRIPTS=true"},
 		{files: unreadable, env: "CHRONIK_CONFIG=/own", want: "3"},
 		{files: unreadable + needed, env: "CHRONIK_CONFIG=/own", refusal: "cannot read the settings"},

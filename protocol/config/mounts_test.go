@@ -21,7 +21,7 @@ func inImage(env, mounts, files string) Given {
 		content[name] = text
 	}
 	g.ReadFile = func(name string) ([]byte, error) {
-		if content[path.Dir(name)] == "!" {
+		if content[path.Dir(name)] == "!" || content[name] == "!" {
 			return nil, fs.ErrPermission
 		}
 		if text, ok := content[name]; ok {
@@ -32,6 +32,9 @@ func inImage(env, mounts, files string) Given {
 	g.EvalSymlinks = func(name string) (string, error) {
 		if name == "/var/run" {
 			return "/run", nil
+		}
+		if content[name] == "!" {
+			return name, nil
 		}
 		return "", fs.ErrNotExist
 	}

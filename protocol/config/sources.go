@@ -102,16 +102,18 @@ func (l *loader) readFile() error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", origin, err)
 	}
-	return l.putFile(name, raw, rankFile)
+	count, err := l.putFile(name, raw, rankFile)
+	if err == nil && count == 0 {
+		l.notice(slog.LevelWarn, "config file has no settings", slog.String("file", name))
+	}
+	return err
 }
 
-func (l *loader) putFile(name string, raw []byte, rank int) error {
+// putFile adds a file's settings, and returns their number.
+func (l *loader) putFile(name string, raw []byte, rank int) (int, error) {
 	lines, err := parseProperties(raw)
 	if err != nil {
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	if len(lines) == 0 && name != initSettingsFile {
-		l.notice(slog.LevelWarn, "config file has no settings", slog.String("file", name))
+		return 0, fmt.Errorf("%s: %w", name, err)
 	}
 	for _, e := range lines {
 		if e.key == literalKey || e.key == "previous-"+literalKey {
@@ -122,7 +124,7 @@ func (l *loader) putFile(name string, raw []byte, rank int) error {
 		l.put(key, setting{strings.TrimSpace(e.value), origin, rank})
 	}
 	l.s.Sources = append(l.s.Sources, name)
-	return nil
+	return len(lines), nil
 }
 
 // classify turns properties into options where they name one, and checks all others.
