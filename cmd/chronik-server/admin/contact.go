@@ -17,7 +17,7 @@ import (
 var ErrNoContact = errors.New("found no node that has contact with the metadata quorum, so results may be stale, " +
 	"and partitions may have leaders that are not shown")
 
-var errCutOff = errors.New("this node is cut off from it, while others have contact; check the network between the nodes")
+var errCutOff = errors.New("this node cannot reach the quorum, though others can; check the network between the nodes")
 
 // ErrMisdirected is the only result of PreferQuorum after which the client must not be used.
 var ErrMisdirected = errors.New("the node runs on a copy of a disk and advertises the original's address, so requests would reach " +
