@@ -193,7 +193,7 @@ func TestConfirmationWithoutTerminal(t *testing.T) {
 		"cluster take-over-store", "cluster detach-store", "schema delete", "link promote", "link switchover",
 		"link copy-offsets", "link end-drill", "link demote", "link prune", "link rescue", "cluster delete-strays", "cluster confirm",
 		"backup restore-offsets", "table attach", "table drop", "table erase", "table publish", "table repair", "apply", "group delete-offsets",
-		"group resend", "token delete", "link update"}
+		"group resend", "token delete", "link update", "topic undelete"}
 	addr := startNode(t)
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
 		if (c.Confirm == command.AskUnlessCaptured) != (path == "topic alter" || path == "cluster config set") {

@@ -65,7 +65,8 @@ func TestDestructiveCommandsChangeNothingWithoutYes(t *testing.T) {
 	// A healthy node gives these nothing to do; the tests of strays, links, rescues, tables, remedies, dead letters and
 	// tokens try them.
 	idle := []string{"cluster delete-strays", "cluster confirm", "link end-drill", "link demote", "link prune", "link update", "link rescue",
-		"table attach", "table drop", "table erase", "table publish", "table repair", "group resend", "token delete", "topic purge"}
+		"table attach", "table drop", "table erase", "table publish", "table repair", "group resend", "token delete", "topic purge",
+		"topic undelete"}
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
 		if c.Confirm != command.Ask || slices.Contains(idle, path) {
 			return

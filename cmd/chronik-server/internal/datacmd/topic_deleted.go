@@ -20,9 +20,10 @@ import (
 
 func undeleteCommand() command.Command {
 	return command.Command{
-		Name: "undelete", Args: "NAME", Run: undeleteTopic,
+		Name: "undelete", Args: "NAME", Run: undeleteTopic, Confirm: command.Ask,
 		Summary: "bring back a deleted topic with its records, configs and group offsets",
-		Details: "Deleted topics are kept for " + config.DeletedTopicRetention + ", which is off by default.",
+		Details: "Deleted topics are kept for " + config.DeletedTopicRetention + ", which is off by default.\n" +
+			"Only --replace asks for confirmation.",
 		Example: "orders",
 		Options: []command.Option{
 			command.String("as", "NEW", "use another name"),
@@ -106,6 +107,11 @@ func undeleteTopic(r *command.Run) error {
 	if repeated {
 		return fmt.Errorf("topic %q is already undeleted; only the topic that it replaced is kept (%s). "+
 			"Get that one with --as, or swap back with --replace --id %s", t.Name, contentsOf(t), t.ID)
+	}
+	if req.Replace {
+		if err := r.Confirm(fmt.Sprintf("delete the current topic %q, if any, and undelete %q in its place", req.As, t.Name)); err != nil {
+			return err
+		}
 	}
 	err = r.Do(func(ctx context.Context) error { return r.Client.Topics.Undelete(ctx, req) })
 	if errors.Is(err, kerr.TopicAlreadyExists) {
