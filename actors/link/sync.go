@@ -155,8 +155,12 @@ func (s *syncs) starting() bool {
 func (s *syncs) checklist() (items checklist.List) {
 	for _, p := range s.due() {
 		items = append(items, p.items...)
-		if p.err != nil {
-			items.Add(checklist.Copy.Of(strings.ReplaceAll(p.info.Kind, " ", "-"), "%s: %v", p.info.Kind, p.err))
+		err := p.err
+		if s.r.link.Paused && errors.Is(err, errNotCopiedYet) { // a pause discards the results of earlier passes
+			err = errors.New("the link is paused")
+		}
+		if err != nil {
+			items.Add(checklist.Copy.Of(strings.ReplaceAll(p.info.Kind, " ", "-"), "%s: %v", p.info.Kind, err))
 		}
 	}
 	return items

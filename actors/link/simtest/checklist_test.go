@@ -143,6 +143,9 @@ func TestTopicWithoutAMirrorStopsAPromotion(t *testing.T) {
 	wantRefusal(b, admincall.LinkPromote, admincall.LinkPromoteRequest{Name: "l"}, "topic:u")
 	call(b, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Paused: new(true)})
 	wantRefusal(b, admincall.LinkPromote, admincall.LinkPromoteRequest{Name: "l"}, "paused")
+	if got := fmt.Sprint(b.status().Checklist); !strings.Contains(got, "ACLs: the link is paused") {
+		t.Errorf("the checklist of a paused link: %s", got)
+	}
 	call(b, admincall.LinkUpdate, admincall.LinkUpdateRequest{Name: "l", Exclude: new("u"), Paused: new(false)})
 	b.awaitOpen()
 	b.wantPromoted(admincall.LinkPromoteRequest{})
