@@ -92,30 +92,18 @@ func eachBatch(ctx context.Context, s objectstore.Store, list []remote.Object, s
 }
 
 func (p *point) readLog(ctx context.Context, s objectstore.Store, row *restorepoint.Partition) (pointLog, error) {
-	log, next := pointLog{end: row.End}, kafka.Offset(row.Start)
-	open := map[kafka.ProducerID][]batch.Record{}
+	next := kafka.Offset(row.Start)
+	var batches [][]byte
 	err := eachBatch(ctx, s, slices.Concat(row.Tiered, row.Pieces), row.Start, func(raw []byte) {
 		h, _ := batch.ParseHeader(raw)
 		if h.NextOffset() <= next { // the first piece may overlap the last tiered object
 			return
 		}
 		next = h.NextOffset()
-		if h.Control() {
-			if m, ok := batch.ParseMarker(raw); ok && m.Commit {
-				log.records = append(log.records, open[h.ProducerID]...)
-			}
-			delete(open, h.ProducerID)
-			return
-		}
-		for r := range batch.Records(raw) {
-			if h.Transactional() {
-				open[h.ProducerID] = append(open[h.ProducerID], r)
-			} else {
-				log.records = append(log.records, r)
-			}
-		}
+		batches = append(batches, slices.Clone(raw))
 	})
-	log.open = slices.Sorted(maps.Keys(open))
+	records, open := splitCommitted(batches)
+	log := pointLog{end: row.End, records: records, open: slices.Sorted(maps.Keys(open))}
 	for _, id := range p.committing {
 		log.records = append(log.records, open[id]...)
 	}

@@ -147,12 +147,7 @@ func (b *backedUp) write(topic string, partition int32, value string) {
 
 func (b *backedUp) writeBatch(topic string, partition int32, raw []byte) {
 	b.t.Helper()
-	req := kmsg.NewPtrProduceRequest()
-	req.Version = 8
-	req.Acks = -1
-	req.TimeoutMillis = 3000
-	req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{
-		{Partition: partition, Records: raw}}}}
+	req := produceRequest(topic, partition, raw)
 	leader := b.leader(b.Nodes[0].View().Image().Topics[topic].Partitions[partition].Group)
 	if code := b.request(leader, req).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode; code != 0 {
 		b.t.Fatalf("produce: error %d", code)

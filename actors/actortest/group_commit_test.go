@@ -35,13 +35,7 @@ func TestGroupCommit(t *testing.T) {
 		client := c.NewClient(fmt.Sprint("producer-", p))
 		for range inFlight {
 			record := batch.Record{Timestamp: kafka.Timestamp(Epoch.Add(c.Now).UnixMilli()), Value: []byte("v")}
-			req := kmsg.NewPtrProduceRequest()
-			req.Version = 8
-			req.Acks = -1
-			req.TimeoutMillis = 3000
-			req.Topics = []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{
-				{Partition: p, Records: batch.Build(batch.Params{}, []batch.Record{record})},
-			}}}
+			req := produceRequest("t", p, batch.Build(batch.Params{}, []batch.Record{record}))
 			client.Ask(KafkaAddr(n.ID), req, func(r kmsg.Response, err error) {
 				if err != nil || r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode != 0 {
 					t.Errorf("partition %d: %+v, %v", p, r, err)

@@ -192,10 +192,10 @@ func TableRows(store objectstore.Store, t *cluster.Table) (rows []datafiletest.R
 	return rows, nil
 }
 
-// Committed returns the records that a read_committed consumer gets, judging by the transaction markers alone.
-func (l Log) Committed() (records []batch.Record) {
-	open := map[kafka.ProducerID][]batch.Record{}
-	for _, raw := range l.Batches {
+// splitCommitted returns the committed records in commit order, and the records of transactions without a marker.
+func splitCommitted(batches [][]byte) (records []batch.Record, open map[kafka.ProducerID][]batch.Record) {
+	open = map[kafka.ProducerID][]batch.Record{}
+	for _, raw := range batches {
 		h, _ := batch.ParseHeader(raw)
 		if marker, _ := batch.ParseMarker(raw); h.Control() {
 			if marker.Commit {
@@ -212,6 +212,12 @@ func (l Log) Committed() (records []batch.Record) {
 			}
 		}
 	}
+	return records, open
+}
+
+// Committed returns the records that a read_committed consumer gets, judging by the transaction markers alone.
+func (l Log) Committed() []batch.Record {
+	records, _ := splitCommitted(l.Batches)
 	slices.SortFunc(records, func(a, b batch.Record) int { return cmp.Compare(a.Offset, b.Offset) })
 	return slices.DeleteFunc(records, func(r batch.Record) bool { return int64(r.Offset) < l.Start || int64(r.Offset) >= l.Stable })
 }

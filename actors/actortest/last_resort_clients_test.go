@@ -68,12 +68,7 @@ func (w *lossClients) produce(client *Client, partition int32) {
 	w.sent++
 	value := fmt.Sprintf("%0200d", w.sent)
 	record := batch.Record{Timestamp: kafka.Timestamp(Epoch.Add(w.c.Now).UnixMilli()), Value: []byte(value)}
-	req := kmsg.NewPtrProduceRequest()
-	req.Version = 8
-	req.Acks = -1
-	req.TimeoutMillis = 3000
-	req.Topics = []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{
-		{Partition: partition, Records: batch.Build(batch.Params{}, []batch.Record{record})}}}}
+	req := produceRequest("t", partition, batch.Build(batch.Params{}, []batch.Record{record}))
 	client.Ask(KafkaAddr(node), req, func(r kmsg.Response, err error) {
 		again()
 		if err != nil {

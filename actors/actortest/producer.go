@@ -156,16 +156,15 @@ func (x *producing) transmit(f *flying) {
 	})
 }
 
+// produceRequest returns a request with acks=all for one partition.
+func produceRequest(topic string, partition int32, raw []byte) *kmsg.ProduceRequest {
+	return &kmsg.ProduceRequest{Version: 8, Acks: -1, TimeoutMillis: 3000, Topics: []kmsg.ProduceRequestTopic{
+		{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: raw}}}}}
+}
+
 // ask sends a batch. It calls then with the response, or with nil if there is none.
 func (x *producing) ask(f *flying, then func(*kmsg.ProduceResponseTopicPartition)) {
-	req := kmsg.NewPtrProduceRequest()
-	req.Version, req.Acks, req.TimeoutMillis = 8, -1, 3000
-	t := kmsg.NewProduceRequestTopic()
-	t.Topic = x.p.w.Topic
-	part := kmsg.NewProduceRequestTopicPartition()
-	part.Partition, part.Records = x.partition, x.batch(f)
-	t.Partitions = append(t.Partitions, part)
-	req.Topics = append(req.Topics, t)
+	req := produceRequest(x.p.w.Topic, x.partition, x.batch(f))
 	x.p.client.Ask(x.addr, req, func(r kmsg.Response, err error) {
 		if err != nil {
 			then(nil)

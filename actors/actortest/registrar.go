@@ -113,12 +113,8 @@ func (r *Registrar) use(client *Client, leader, text string) {
 		return
 	}
 	record := batch.Record{Timestamp: kafka.Timestamp(Epoch.Add(r.w.c.Now).UnixMilli()), Value: []byte(text)}
-	req := kmsg.NewPtrProduceRequest()
-	req.Version = 8
-	req.Acks = -1
+	req := produceRequest(typedTopic, 0, batch.Build(batch.Params{}, []batch.Record{record}))
 	req.TimeoutMillis = 1000
-	req.Topics = []kmsg.ProduceRequestTopic{{Topic: typedTopic, Partitions: []kmsg.ProduceRequestTopicPartition{
-		{Records: batch.Build(batch.Params{}, []batch.Record{record})}}}}
 	client.Ask(leader, req, func(kmsg.Response, error) {})
 }
 

@@ -33,12 +33,7 @@ func (w *Scene) Fill(topic string, records int) {
 func (w *Scene) Send(topic string, at time.Time) {
 	w.t.Helper()
 	record := batch.Record{Timestamp: kafka.Timestamp(at.UnixMilli()), Key: []byte("k"), Value: []byte(at.String())}
-	req := kmsg.NewPtrProduceRequest()
-	req.Version = 8
-	req.Acks = -1
-	req.TimeoutMillis = 3000
-	req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{
-		{Records: batch.Build(batch.Params{}, []batch.Record{record})}}}}
+	req := produceRequest(topic, 0, batch.Build(batch.Params{}, []batch.Record{record}))
 	leader := func() string { addr, _ := w.LeaderOf(w.Newest().Topics[topic].Partitions[0]); return addr }
 	w.Ask(leader, req, func(r kmsg.Response) bool {
 		return r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0
