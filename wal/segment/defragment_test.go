@@ -12,6 +12,7 @@ import (
 	"chronik/actors/actortest/suite"
 	"chronik/wal"
 	"chronik/wal/internal/disktest"
+	"chronik/wal/vfs"
 	"chronik/wal/vfs/memfs"
 )
 
@@ -95,6 +96,28 @@ func TestWindowSkipsFilesThatWereDrained(t *testing.T) {
 	}
 	if drained := n.segs.Usage().Drained; drained > stored || drained < stored-testFileSize/4 { // a little stays in the ring
 		t.Errorf("drained %d bytes of %d", drained, stored)
+	}
+}
+
+// A drain that awaited each read would be bound by the volume's latency, far below its limits.
+func TestDrainOverlapsItsReads(t *testing.T) {
+	t.Parallel()
+	for _, optional := range []bool{false, true} {
+		n, mem := interleaved(t, 3, 12)
+		disk := vfs.NewFaults(mem.Crash(rand.New(rand.NewPCG(0, 0)), 0))
+		n, err := startNode(disk, n.promises, 2)
+		disktest.Must(t, err)
+		n.wait(t, 1)
+		n.segs.beginDefragmentation(n.segs.keptFiles())
+		d := n.segs.defragmenter.drain
+		d.optional, d.step = optional, math.MaxInt32
+		var waits time.Duration
+		device := vfs.NewDevice(vfs.Volume{Latency: 1}, func(step vfs.Step) { waits += step(waits) })
+		disk.UseDevice(device)
+		disktest.Must(t, n.segs.drainStep(d))
+		if reads := device.Usage().Reads; int64(waits) >= reads {
+			t.Errorf("optional: %v: waited %d times for %d reads", optional, waits, reads)
+		}
 	}
 }
 

@@ -16,6 +16,10 @@ import (
 	"chronik/wal/vfs"
 )
 
+// readsAtOnce is how many batches a drain requests before it waits for the first. That keeps a cloud volume busy, and
+// delays a commit by about 5 ms at 3,000 IOPS.
+const readsAtOnce = 16
+
 // drain copies all batches that segments have in some kept files to the segments' own files, each to its position,
 // and syncs these. Deleting the kept files then completes it; no reference and no manifest changes. After a crash the
 // work is done again.
@@ -30,8 +34,15 @@ type drain struct {
 	step     int64 // the budget of a step in bytes
 	copied   int64
 	opened   map[uint64]vfs.File
+	queued   []queuedBatch
 	buf      []byte
 	reads    readCounter
+}
+
+// queuedBatch is a batch that was requested from a kept file, but not copied yet.
+type queuedBatch struct {
+	ref
+	from *wal.SharedFile
 }
 
 type drainedSegment struct {
@@ -199,8 +210,7 @@ func (d *drain) copyBatches(p *partition, seg *SegmentInfo, own vfs.File, i int6
 		i = refs.search(func(r *ref) bool { return r.file >= d.files[0] })
 	}
 	own = vfs.KeepMargin(p.fs, own, p.dir)
-	var pos int64 // of buf in the segment
-	d.buf = d.buf[:0]
+	d.queued = d.queued[:0]
 	for checked := false; ; i++ {
 		var r ref
 		from := i
@@ -215,28 +225,23 @@ func (d *drain) copyBatches(p *partition, seg *SegmentInfo, own vfs.File, i int6
 			checked = true
 		}
 		end := i == refs.rows || r.file > d.files[len(d.files)-1]
-		contiguous := r.pos == pos+int64(len(d.buf))
-		mustFlush := end || *budget <= 0 || !contiguous || len(d.buf) >= outBytes
-		if len(d.buf) > 0 && mustFlush {
-			if err := own.WriteV([][]byte{d.buf}, pos); err != nil {
+		if end || *budget <= 0 || len(d.queued) == readsAtOnce {
+			if err := d.copyQueued(p, seg, own); err != nil {
 				return 0, err
 			}
-			d.buf = d.buf[:0]
 		}
 		switch {
 		case end:
 			return -1, nil
 		case *budget <= 0:
 			return i, nil
-		case len(d.buf) == 0:
-			pos = r.pos
 		}
 		if k, member := slices.BinarySearch(d.files, r.file); !member { // skip to the next file of this drain
 			i = max(i, refs.search(func(r *ref) bool { return r.file >= d.files[k] })-1)
 			continue
 		}
 		requests := d.reads.count
-		if err := d.read(p, seg, &r); err != nil {
+		if err := d.request(p, r); err != nil {
 			return 0, err
 		}
 		if d.optional && d.reads.count > requests { // the page cache has lost it
@@ -274,9 +279,8 @@ func checkVoidRefs(p *partition, seg *SegmentInfo) error {
 	return err
 }
 
-// read adds a batch to the buffer, unless its file no longer has it. Only an optional drain verifies it; otherwise a
-// corrupt batch stays corrupt, and the checksum in its index row reveals that.
-func (d *drain) read(p *partition, seg *SegmentInfo, r *ref) error {
+// request queues a batch and begins to load it, unless its file is gone.
+func (d *drain) request(p *partition, r ref) error {
 	shared := p.catalog.files().find(r.file)
 	if shared == nil {
 		return nil
@@ -292,9 +296,45 @@ func (d *drain) read(p *partition, seg *SegmentInfo, r *ref) error {
 		}
 		d.opened[r.file] = f
 	}
-	if !d.optional || !vfs.Resident(f, int64(r.offset), int64(r.length)) {
-		d.reads.read(r.file, int64(r.offset), int64(r.length))
+	d.queued = append(d.queued, queuedBatch{r, shared})
+	offset, length := int64(r.offset), int64(r.length)
+	if d.optional && vfs.Resident(f, offset, length) {
+		return nil
 	}
+	requests := d.reads.count
+	d.reads.read(r.file, offset, length)
+	if d.reads.count > requests || length >= windowPage { // the kernel's readahead is better for a run of small batches
+		vfs.Prefetch(f, offset, length)
+	}
+	return nil
+}
+
+// copyQueued writes the queued batches to a segment's own file, adjacent ones together.
+func (d *drain) copyQueued(p *partition, seg *SegmentInfo, own vfs.File) error {
+	for rest := d.queued; len(rest) > 0; {
+		pos := rest[0].pos
+		d.buf = d.buf[:0]
+		for len(rest) > 0 && rest[0].pos == pos+int64(len(d.buf)) && len(d.buf) < outBytes {
+			if err := d.read(p, seg, &rest[0]); err != nil {
+				return err
+			}
+			rest = rest[1:]
+		}
+		if len(d.buf) == 0 {
+			continue
+		}
+		if err := own.WriteV([][]byte{d.buf}, pos); err != nil {
+			return err
+		}
+	}
+	d.queued = d.queued[:0]
+	return nil
+}
+
+// read adds a batch to the buffer, unless its file no longer has it. Only an optional drain verifies it; otherwise a
+// corrupt batch stays corrupt, and the checksum in its index row reveals that.
+func (d *drain) read(p *partition, seg *SegmentInfo, r *queuedBatch) error {
+	f, shared := d.opened[r.file], r.from
 	have := len(d.buf)
 	b := slices.Grow(d.buf, int(r.length))[:have+int(r.length)]
 	switch n, err := f.ReadAt(b[have:], int64(r.offset)); {
