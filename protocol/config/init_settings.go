@@ -8,7 +8,7 @@ import (
 
 // The image's init-scripts creates both files if the user's scripts change settings.
 const (
-	initSettingsFile = "/opt/bitnami/kafka/config/.init_scripts.properties" // those settings; it ends with the container
+	initSettingsFile = "/opt/bitnami/kafka/config/.init_scripts.properties" // changed settings; removed with the container
 	initNeededMarker = ".needs_init_scripts"                                // in the data directory
 )
 
@@ -22,7 +22,7 @@ func (l *loader) readInitSettings() error {
 		l.initSettingsErr = err
 		return nil
 	}
-	_, err = l.putFile(initSettingsFile, raw, rankKafkaEnv)
+	_, err = l.putFile(initSettingsFile, raw, rankInitScripts)
 	return err
 }
 

@@ -20,6 +20,7 @@ type setting struct {
 const (
 	rankFile = iota + 1
 	rankKafkaEnv
+	rankInitScripts
 	rankEnv
 	rankOverride
 	rankFlag

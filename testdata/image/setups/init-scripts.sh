@@ -5,7 +5,8 @@ cat >scripts/2.sh <<'END'
 #!/bin/bash -e
 . /opt/bitnami/scripts/libkafka.sh
 echo two >>/bitnami/kafka/runs
-kafka-topics.sh --bootstrap-server localhost:9092 --create --topic greetings &
+if wait-for-port --timeout=0 9092; then exit 1; fi
+wait-for-port --host localhost 9092 && kafka-topics.sh --bootstrap-server localhost:9092 --create --topic greetings &
 END
 chmod +x scripts/2.sh
 echo false | tee scripts/notes.txt >broken/1.sh
@@ -105,6 +106,34 @@ for options in KAFKA_CFG_NUM_PARTITIONS=4 '-v ./config:/bitnami/kafka/config'; d
   run removing$((++n)) -v ./typo:/docker-entrypoint-initdb.d $options
   exits removing$n 1 'cannot remove settings.*: num.partitions$'
 done
+
+# They can edit and remove the settings of Bitnami's own file. A script that skips itself does not lose them silently.
+mkdir guarded
+cat >guarded/1.sh <<'END'
+mkdir /bitnami/kafka/done || exit 0
+. /opt/bitnami/scripts/libfile.sh
+replace_in_file $KAFKA_CONF_FILE '^log.retention.hours=.*' log.retention.hours=-1
+sed -i /num.partitions/d $KAFKA_CONF_FILE
+END
+retains_all() {
+  local name=retaining$((++n))
+  run $name "$@"
+  started $name
+  inside $name 'kafka-configs --bootstrap-server localhost:9092 --describe --all --broker 1 | grep " log.retention.hours=-1"'
+  stop $name
+}
+service=(-v guarded:/bitnami/kafka -v ./guarded:/docker-entrypoint-initdb.d)
+retains_all "${service[@]}"
+run skipping "${service[@]}"
+exits skipping 1 'changed settings in an earlier container.*delete /bitnami/kafka/data/.needs_init_scripts'
+rm guarded.volume/data/.needs_init_scripts
+retains_all "${service[@]}" KAFKA_CFG_LOG_RETENTION_HOURS=-1
+
+# A line that an earlier container has appended to a mounted file still overrides a variable.
+echo 'echo log.retention.hours=-1 >>$KAFKA_CONF_FILE' >typo/1.sh
+install -m 666 <(echo log.retention.hours=-1) appended
+retains_all -v ./typo:/docker-entrypoint-initdb.d -v ./appended:/opt/bitnami/kafka/config/server.properties \
+  KAFKA_CFG_LOG_RETENTION_HOURS=1
 
 # A script may run a temporary node.
 mkdir temporary
