@@ -22,7 +22,7 @@ var chartPanels = []struct{ title, unit, row, line string }{
 	{"Producing to three replicas", "MB/s", "cluster", "64 KB batches, MB/s"},
 	{"Median produce latency at 8 MB/s, three replicas", "ms", "cluster-latency", figureP50},
 	{"Consuming recent records, one node", "MB/s", "recent-read", figureRate},
-	{"Write outage when a leader freezes", "s", "failover", figureFrozen},
+	{"Write outage if a leader freezes, default timeouts", "s", "failover", figureFrozen},
 	{"Consuming from disk, one node", "MB/s", "consume", "all partitions, uncached, MB/s"},
 	{"Memory of an idle node; Kafka has a 1 GB heap", "MB", "failover", figureIdleMemory},
 }

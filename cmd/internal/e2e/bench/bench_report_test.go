@@ -151,6 +151,9 @@ func (r benchResult) cells() []string {
 			ratio = withSpread(r.ratios())
 		} else if v, ok := r.value(); ok && e2e.Median(r.baseline) > 0 {
 			ratio = fmt.Sprintf("%.2f", v)
+			if v > 0 && v < 0.005 {
+				ratio = "< 0.01"
+			}
 		}
 	}
 	return []string{r.what, withSpread(r.ours), baseline, ratio}
