@@ -79,7 +79,7 @@ func (r *Rotation) arrange(x *verification, objects map[string]*storedObject) {
 		total += r.packs[key].Bytes
 	}
 	r.saveEvery = min(max(total/ledgerSaves, minUnsaved), maxUnsaved)
-	if r.Interval == 0 { // it does not resume, and somebody waits for each save
+	if r.Interval == 0 { // a manual verification does not resume, and each save delays it
 		r.saveEvery = maxUnsaved
 	}
 	for _, u := range x.uses {

@@ -152,7 +152,7 @@ func (r benchResult) cells() []string {
 		} else if v, ok := r.value(); ok && e2e.Median(r.baseline) > 0 {
 			ratio = fmt.Sprintf("%.2f", v)
 			if v > 0 && v < 0.005 {
-				ratio = "< 0.01"
+				ratio = fmt.Sprintf("%.3f", v)
 			}
 		}
 	}
