@@ -24,7 +24,7 @@ func optionHint(name string) string {
 	case name == "C" || name == "P" || name == "L" || name == "b":
 		return "; for kcat's -C, -P and -L, use `topic consume`, `topic produce` and `topic list`"
 	case name == "daemon":
-		return "; a node runs in the foreground, so start it with a service manager; " +
+		return "; a node runs in the foreground, so start it with & or a service manager; " +
 			"see `chronik-server help deployment`"
 	case near != "":
 		return "; did you mean --" + near + "?"

@@ -2,14 +2,18 @@ package config
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 )
 
-// The image's init-scripts creates both files if the user's scripts change settings.
+// The files of the image's init-scripts.
 const (
+	initEditedFile   = "/opt/bitnami/kafka/config/server.properties"
+	initUneditedFile = "/opt/bitnami/kafka/config/.unedited.properties"     // its earlier settings, while the scripts run
 	initSettingsFile = "/opt/bitnami/kafka/config/.init_scripts.properties" // changed settings; removed with the container
-	initNeededMarker = ".needs_init_scripts"                                // in the data directory
+	initNeededMarker = ".needs_init_scripts"                                // in the data directory, if there are any
 )
 
 // readInitSettings overrides the config file and Kafka's variables, as init scripts do in Bitnami's image.
@@ -18,18 +22,45 @@ func (l *loader) readInitSettings() error {
 		return nil
 	}
 	raw, err := l.given.ReadFile(initSettingsFile)
-	if err != nil {
+	if err != nil && l.given.Env("IN_INIT_SCRIPTS") != "" {
+		l.readEditsSoFar()
+		return nil
+	} else if err != nil {
 		l.initSettingsErr = err
 		return nil
 	}
-	_, err = l.putFile(initSettingsFile, raw, rankInitScripts)
-	return err
+	lines, err := parseProperties(raw)
+	if err != nil {
+		return fmt.Errorf("%s: %w", initSettingsFile, err)
+	}
+	l.putLines(initSettingsFile, lines, rankInitScripts)
+	return nil
+}
+
+// readEditsSoFar configures a node that a script has started. It postpones retention, which a later script may extend.
+func (l *loader) readEditsSoFar() {
+	before, beforeErr := l.readLines(initUneditedFile)
+	after, afterErr := l.readLines(initEditedFile)
+	if beforeErr == nil && afterErr == nil { // the directory may be read-only; readFile reports an invalid config file
+		unedited := func(a line) bool {
+			return slices.ContainsFunc(before, func(b line) bool { return a.key == b.key && a.value == b.value })
+		}
+		l.putLines(initEditedFile, slices.DeleteFunc(after, unedited), rankInitScripts)
+	}
+	l.put("log.retention.check.interval.ms", setting{"3600000", "init scripts", rankInitScripts})
+}
+
+func (l *loader) readLines(name string) ([]line, error) {
+	raw, err := l.given.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	return parseProperties(raw)
 }
 
 // requireInitSettings refuses to serve data without the settings of its init scripts, which may include an authorizer.
 func (l *loader) requireInitSettings() {
-	startedByScript := l.given.Env("IN_INIT_SCRIPTS") != ""
-	if l.initSettingsErr == nil || startedByScript {
+	if l.initSettingsErr == nil {
 		return
 	}
 	marker := path.Join(l.s.DataDir, initNeededMarker)

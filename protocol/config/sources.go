@@ -103,19 +103,18 @@ func (l *loader) readFile() error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", origin, err)
 	}
-	count, err := l.putFile(name, raw, rankFile)
-	if err == nil && count == 0 {
-		l.notice(slog.LevelWarn, "config file has no settings", slog.String("file", name))
-	}
-	return err
-}
-
-// putFile adds a file's settings, and returns their number.
-func (l *loader) putFile(name string, raw []byte, rank int) (int, error) {
 	lines, err := parseProperties(raw)
 	if err != nil {
-		return 0, fmt.Errorf("%s: %w", name, err)
+		return fmt.Errorf("%s: %w", name, err)
 	}
+	if len(lines) == 0 {
+		l.notice(slog.LevelWarn, "config file has no settings", slog.String("file", name))
+	}
+	l.putLines(name, lines, rankFile)
+	return nil
+}
+
+func (l *loader) putLines(name string, lines []line, rank int) {
 	for _, e := range lines {
 		if e.key == literalKey || e.key == "previous-"+literalKey {
 			e.value = e.raw
@@ -125,7 +124,6 @@ func (l *loader) putFile(name string, raw []byte, rank int) (int, error) {
 		l.put(key, setting{strings.TrimSpace(e.value), origin, rank})
 	}
 	l.s.Sources = append(l.s.Sources, name)
-	return len(lines), nil
 }
 
 // classify turns properties into options where they name one, and checks all others.

@@ -125,9 +125,9 @@ retains_all() {
 service=(-v guarded:/bitnami/kafka -v ./guarded:/docker-entrypoint-initdb.d)
 retains_all "${service[@]}"
 run skipping "${service[@]}"
-exits skipping 1 'changed settings in an earlier container.*delete /bitnami/kafka/data/.needs_init_scripts'
-rm guarded.volume/data/.needs_init_scripts
-retains_all "${service[@]}" KAFKA_CFG_LOG_RETENTION_HOURS=-1
+started skipping
+logs skipping 'WARN.*no longer change these settings.*: log.retention.hours$'
+stop skipping
 
 # A line that an earlier container has appended to a mounted file still overrides a variable.
 echo 'echo log.retention.hours=-1 >>$KAFKA_CONF_FILE' >typo/1.sh
@@ -135,16 +135,18 @@ install -m 666 <(echo log.retention.hours=-1) appended
 retains_all -v ./typo:/docker-entrypoint-initdb.d -v ./appended:/opt/bitnami/kafka/config/server.properties \
   KAFKA_CFG_LOG_RETENTION_HOURS=1
 
-# A script may run a temporary node.
+# A script may run a temporary node, which has its settings.
 mkdir temporary
 cat >temporary/1.sh <<'END'
+kafka_server_conf_set num.partitions 6
 kafka-server-start.sh /opt/bitnami/kafka/config/server.properties &
 kafka-topics.sh --bootstrap-server localhost:9092 --create --topic seeded
 kafka-server-stop.sh
 END
-run seeded -v ./temporary:/docker-entrypoint-initdb.d KAFKA_CFG_NODE_ID=0 KAFKA_CFG_NO_SUCH_SETTING=1
+run seeded -v ./temporary:/docker-entrypoint-initdb.d KAFKA_CFG_NODE_ID=0 KAFKA_CFG_NO_SUCH_SETTING=1 \
+  KAFKA_CFG_NUM_PARTITIONS=2
 logs seeded msg=stopped
-healthy seeded 'kafka-topics --bootstrap-server localhost:9092 --list | grep seeded'
+healthy seeded 'kafka-topics --bootstrap-server localhost:9092 --describe --topic seeded | grep "PartitionCount: 6"'
 inside seeded 'test ! -e /opt/bitnami/kafka/config/server.properties'
 stop seeded
 
