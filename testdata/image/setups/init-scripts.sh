@@ -119,15 +119,19 @@ retains_all() {
   local name=retaining$((++n))
   run $name "$@"
   started $name
+  logs $name 'WARN.*run again in each new container'
   inside $name 'kafka-configs --bootstrap-server localhost:9092 --describe --all --broker 1 | grep " log.retention.hours=-1"'
   stop $name
 }
 service=(-v guarded:/bitnami/kafka -v ./guarded:/docker-entrypoint-initdb.d)
 retains_all "${service[@]}"
 run skipping "${service[@]}"
-started skipping
-logs skipping 'WARN.*no longer change these settings.*: log.retention.hours$'
-stop skipping
+exits skipping 1 'wrote settings in an earlier container.*delete /bitnami/kafka/data/.needs_init_scripts'
+echo 'sed -i "s/^log.retention.hours=.*/log.retention.hours=168/" $KAFKA_CONF_FILE' >guarded/1.sh
+run default "${service[@]}"
+started default
+logs default 'WARN.*no longer change these settings.*: log.retention.hours$'
+stop default
 
 # A line that an earlier container has appended to a mounted file still overrides a variable.
 echo 'echo log.retention.hours=-1 >>$KAFKA_CONF_FILE' >typo/1.sh
@@ -149,6 +153,11 @@ logs seeded msg=stopped
 healthy seeded 'kafka-topics --bootstrap-server localhost:9092 --describe --topic seeded | grep "PartitionCount: 6"'
 inside seeded 'test ! -e /opt/bitnami/kafka/config/server.properties'
 stop seeded
+
+# A container that is stopped during its scripts does not start the node.
+echo 'kill 1' >typo/1.sh
+run stopped -v ./typo:/docker-entrypoint-initdb.d
+exits stopped 143
 
 # A script may move the data.
 mkdir moving
