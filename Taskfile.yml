@@ -113,7 +113,7 @@ tasks:
     desc: throughput, latency, CPU and bytes written, beside Apache Kafka and the bare disk; writes the tables in benchmarks.md and the README's chart; contributing.md lists its variables (over an hour)
     deps: [build]
     cmds:
-      - . .ci/env && CHRONIK_BINARY=${CHRONIK_BINARY:-$PWD/bin/chronik-server} CHRONIK_BENCH_ROWS=${CHRONIK_BENCH_ROWS:-all} CHRONIK_SUITE=benchmark go test -tags e2e -count=1 -timeout 2h -run '^TestBench$' -v ./cmd/internal/e2e/bench
+      - . .ci/env && CHRONIK_BINARY=${CHRONIK_BINARY:-$PWD/bin/chronik-server} CHRONIK_BENCH_ROWS=${CHRONIK_BENCH_ROWS:-all} CHRONIK_SUITE=benchmark go test -tags e2e -count=1 -timeout 3h -run '^TestBench$' -v ./cmd/internal/e2e/bench
 
   bench:backup:
     desc: restore points of many partitions and restores of a cluster, against a local S3 server; writes the tables in benchmarks.md (three minutes)

@@ -40,7 +40,6 @@ func rebuildRow() experiment {
 		method: "3 nodes, each with the drill `slow-volume` as gp3, have 3 GB in 2,000 partitions, a tenth of them compacted. " +
 			"One node gets an empty disk. Under load, a producer offers 10 MB/s in records of 16 KB, a consumer replays, " +
 			"a first backup runs, and that node restarts halfway. After the load, the scrub's rate is raised. " +
-			"The drill's page cache of 64 MiB makes defragmentation, the last task, read each batch separately. " +
 			"Each record is then read from the rebuilt node.",
 		lines: []benchLine{
 			few.line(figureRate).against("the disk's limit", limit).atLeast(0.8),

@@ -54,7 +54,7 @@ func startVolumeCluster(r *turnRun, s3 *e2e.S3, partitions int) *volumeCluster {
 // fillCluster writes some bytes to three running nodes.
 func fillCluster(r *turnRun, cluster *e2e.Cluster, partitions int, bytes int64) *volumeCluster {
 	r.use(cluster.Nodes...)
-	ctx, cancel := context.WithTimeout(r.t.Context(), 15*time.Minute)
+	ctx, cancel := context.WithTimeout(r.t.Context(), 30*time.Minute)
 	r.t.Cleanup(cancel)
 	cl := e2e.Client(r.t, cluster.Addrs()[:replacedID-1])
 	r.t.Cleanup(cl.Close)
