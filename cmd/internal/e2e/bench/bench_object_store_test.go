@@ -89,6 +89,10 @@ func parallelRate(t *testing.T, count, bufferSize int, transfer func(i int, buff
 			buffer := make([]byte, bufferSize)
 			for i := int(next.Add(1)) - 1; i < count; i = int(next.Add(1)) - 1 {
 				n, err := transfer(i, buffer)
+				if objectstore.Retriable(err) { // as a node would
+					t.Logf("repeating a transfer: %v", err)
+					n, err = transfer(i, buffer)
+				}
 				if err != nil {
 					t.Error(err)
 					return
