@@ -11,9 +11,9 @@ import (
 // The files of the image's init-scripts.
 const (
 	initEditedFile   = "/opt/bitnami/kafka/config/server.properties"
-	initUneditedFile = "/opt/bitnami/kafka/config/.unedited.properties"     // its earlier settings, while the scripts run
+	initUneditedFile = "/opt/bitnami/kafka/config/.unedited.properties"     // server.properties before the running scripts
 	initSettingsFile = "/opt/bitnami/kafka/config/.init_scripts.properties" // changed settings; removed with the container
-	initNeededMarker = ".needs_init_scripts"                                // in the data directory, if there are any
+	initNeededMarker = ".needs_init_scripts"                                // in the data directory, if scripts change settings
 )
 
 // readInitSettings overrides the config file and Kafka's variables, as init scripts do in Bitnami's image.
@@ -25,7 +25,8 @@ func (l *loader) readInitSettings() error {
 	if err != nil && l.given.Env("IN_INIT_SCRIPTS") != "" {
 		l.readEditsSoFar()
 		return nil
-	} else if err != nil {
+	}
+	if err != nil {
 		l.initSettingsErr = err
 		return nil
 	}
@@ -37,7 +38,8 @@ func (l *loader) readInitSettings() error {
 	return nil
 }
 
-// readEditsSoFar configures a node that a script has started. It postpones retention, which a later script may extend.
+// readEditsSoFar configures a node that a script has started. It postpones the periodic retention check, since a later
+// script may extend the retention.
 func (l *loader) readEditsSoFar() {
 	before, beforeErr := l.readLines(initUneditedFile)
 	after, afterErr := l.readLines(initEditedFile)
