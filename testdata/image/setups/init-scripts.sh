@@ -143,7 +143,7 @@ retains_all -v ./typo:/docker-entrypoint-initdb.d -v ./appended:/opt/bitnami/kaf
 mkdir temporary
 cat >temporary/1.sh <<'END'
 kafka_server_conf_set num.partitions 6
-kafka-server-start.sh /opt/bitnami/kafka/config/server.properties &
+kafka-server-start.sh -daemon /opt/bitnami/kafka/config/server.properties
 kafka-topics.sh --bootstrap-server localhost:9092 --create --topic seeded
 kafka-server-stop.sh
 END
@@ -158,6 +158,16 @@ stop seeded
 echo 'kill 1' >typo/1.sh
 run stopped -v ./typo:/docker-entrypoint-initdb.d
 exits stopped 143
+
+# A sourced script that exits ends the others, as in Bitnami's image.
+echo 'exit 0' >typo/1.sh
+echo 'touch /tmp/second' >typo/2.sh
+run exiting -v ./typo:/docker-entrypoint-initdb.d
+started exiting
+logs exiting 'WARN Skipping the scripts after .*/1.sh'
+chmod +x typo/1.sh
+inside exiting 'test ! -e /tmp/second && /usr/lib/chronik/init-scripts --force && test -e /tmp/second'
+stop exiting
 
 # A script may move the data.
 mkdir moving
