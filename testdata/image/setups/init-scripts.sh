@@ -143,13 +143,18 @@ retains_all -v ./typo:/docker-entrypoint-initdb.d -v ./appended:/opt/bitnami/kaf
 mkdir temporary
 cat >temporary/1.sh <<'END'
 kafka_server_conf_set num.partitions 6
-kafka-server-start.sh -daemon /opt/bitnami/kafka/config/server.properties
+kafka-server-start.sh -daemon /opt/bitnami/kafka/config/server.properties 2>&1 | cat
+wait-for-port 9092
+kafka-server-stop.sh
+kafka-server-start.sh /opt/bitnami/kafka/config/server.properties &
 kafka-topics.sh --bootstrap-server localhost:9092 --create --topic seeded
 kafka-server-stop.sh
+echo seeding done
 END
 run seeded -v ./temporary:/docker-entrypoint-initdb.d KAFKA_CFG_NODE_ID=0 KAFKA_CFG_NO_SUCH_SETTING=1 \
   KAFKA_CFG_NUM_PARTITIONS=2
 logs seeded msg=stopped
+logs seeded 'seeding done'
 healthy seeded 'kafka-topics --bootstrap-server localhost:9092 --describe --topic seeded | grep "PartitionCount: 6"'
 inside seeded 'test ! -e /opt/bitnami/kafka/config/server.properties'
 stop seeded
