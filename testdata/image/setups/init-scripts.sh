@@ -170,7 +170,7 @@ echo 'touch /tmp/second' >typo/2.sh
 run exiting -v ./typo:/docker-entrypoint-initdb.d
 started exiting
 logs exiting 'WARN Skipping the scripts after .*/1.sh'
-chmod +x typo/1.sh
+sed -i s/exit/return/ typo/1.sh
 inside exiting 'test ! -e /tmp/second && /usr/lib/chronik/init-scripts --force && test -e /tmp/second'
 stop exiting
 
