@@ -135,28 +135,6 @@ func TestRotationRereadsCorruptPacks(t *testing.T) {
 	expect(1)
 }
 
-func TestOnlyScheduledVerificationsSaveOften(t *testing.T) {
-	t.Parallel()
-	for interval, saves := range map[time.Duration]uint64{0: 1, time.Hour: 8} {
-		b := &bucket{t: t}
-		r := &Rotation{Store: b, Now: func() time.Time { return noon }, Interval: interval}
-		b.must(r.load(t.Context(), b))
-		x, objects := Verifier{}.begin(""), map[string]*storedObject{}
-		for _, name := range "abcdefgh" {
-			u := use{Object: remote.Object{Key: DataDir + string(name), Size: 64 << 20}}
-			x.uses = append(x.uses, u)
-			objects[u.Key] = &storedObject{Object: objectstore.Object{Size: u.Size}}
-		}
-		r.arrange(x, objects)
-		for i := range x.uses {
-			r.advance(t.Context(), x, i)
-		}
-		if r.SaveError != nil || r.ledger.sequence != saves {
-			t.Errorf("interval %v: %d saves, want %d: %v", interval, r.ledger.sequence, saves, r.SaveError)
-		}
-	}
-}
-
 // Each partition's page stands for 4,096 objects.
 func TestInventorySamplesTieredObjects(t *testing.T) {
 	t.Parallel()

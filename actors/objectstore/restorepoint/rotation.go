@@ -13,7 +13,7 @@ import (
 const (
 	// With Rotation.Spread, rereading a point's packs takes one round for each roundBytes, up to maxRounds.
 	roundBytes, maxRounds = 64 << 30, 30
-	// The ledger is saved ledgerSaves times during a scheduled verification, within these bounds on the bytes between saves.
+	// The ledger is saved ledgerSaves times during a verification, within these bounds on the bytes between saves.
 	ledgerSaves, minUnsaved, maxUnsaved = 32, 256 << 10, 16 << 30
 	// afterProblem is how many more bytes a scheduled verification reads before it reports a problem.
 	afterProblem = 256 << 20
@@ -79,9 +79,6 @@ func (r *Rotation) arrange(x *verification, objects map[string]*storedObject) {
 		total += r.packs[key].Bytes
 	}
 	r.saveEvery = min(max(total/ledgerSaves, minUnsaved), maxUnsaved)
-	if r.Interval == 0 { // a manual verification does not resume, and each save delays it
-		r.saveEvery = maxUnsaved
-	}
 	for _, u := range x.uses {
 		if objects[u.Name()].check(u) != nil {
 			rank[u.Name()] = broken
