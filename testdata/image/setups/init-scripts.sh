@@ -166,12 +166,13 @@ exits stopped 143
 
 # A sourced script that exits ends the others, as in Bitnami's image.
 echo 'exit 0' >typo/1.sh
-echo 'touch /tmp/second' >typo/2.sh
+echo 'touch /tmp/second; kafka_server_conf_set num.partitions 2' >typo/2.sh
 run exiting -v ./typo:/docker-entrypoint-initdb.d
 started exiting
 logs exiting 'WARN Skipping the scripts after .*/1.sh'
 sed -i s/exit/return/ typo/1.sh
-inside exiting 'test ! -e /tmp/second && /usr/lib/chronik/init-scripts --force && test -e /tmp/second'
+inside exiting 'test ! -e /tmp/second && /usr/lib/chronik/init-scripts --force 2>/tmp/forced && test -e /tmp/second'
+inside exiting 'grep "Restart the container" /tmp/forced'
 stop exiting
 
 # A script may move the data.
