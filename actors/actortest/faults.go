@@ -14,6 +14,8 @@ type Faults struct {
 	Resets, Jumps, Full int
 	// Slow counts the nodes that were slowed down, Outlasted the lasting faults under which clients made progress.
 	Slow, Outlasted int
+	// OnFull, if set, is called when a disk is filled.
+	OnFull func()
 
 	c   *Cluster
 	off bool
@@ -123,6 +125,9 @@ func (f *Faults) fill(n *Node) {
 		return
 	}
 	f.Full++
+	if f.OnFull != nil {
+		f.OnFull()
+	}
 	n.Disk.Capacity = max(1, n.Disk.Used()+int64(f.c.Rand.IntN(200<<10)))
 	f.c.telling("node %d  DISK FULL at %d bytes", n.ID, n.Disk.Capacity)
 	f.c.After(f.between(500*time.Millisecond, 5*time.Second), func() {

@@ -83,6 +83,9 @@ func (o *operator) checkSite(s *site) {
 	for _, name := range s.names() {
 		o.checkTopic(s, name)
 	}
+	for _, t := range s.softDeleted {
+		s.stillHeld(t)
+	}
 	s.Ask(s.client.anyBroker, fetchFrom(deniedTopic, 0, 0), func(r kmsg.Response) bool {
 		return kerror.Code(r.(*kmsg.FetchResponse).Topics[0].Partitions[0].ErrorCode) == kerror.TopicAuthorizationFailed
 	})

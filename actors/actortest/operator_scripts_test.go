@@ -147,6 +147,16 @@ func TestOperatorScripts(t *testing.T) {
 			o.checkTables()
 			o.dropTable()
 		}},
+		{"recover after random faults have evicted a soft-deleted topic", layout{3, 0}, func(o *operator) {
+			s := o.owner()
+			o.softDelete(s, first, 24*time.Hour, true)
+			o.undelete(s, "")
+			for len(s.Newest().Evictions) == 0 {
+				o.randomFaults()
+				o.checkSite(s)
+			}
+			o.recoverSurvivor()
+		}},
 		{"full disks again and again", layout{1, 0}, func(o *operator) {
 			for range 4 {
 				o.fillDisks()

@@ -11,6 +11,7 @@ import (
 
 	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
 	"chronik/actors/node/health"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -137,6 +138,15 @@ func (s *site) giveUpSoftDeleted() (await func()) {
 	}
 }
 
+// stillHeld returns the metadata of a soft-deleted topic, and fails if the topic is gone.
+func (s *site) stillHeld(t *topicModel) *cluster.Topic {
+	hidden := s.Newest().Held(t.id)
+	if hidden == nil {
+		s.t.Fatalf("topic %v was purged without consent: %v", t.id, s.Newest().Evictions)
+	}
+	return hidden
+}
+
 func (o *operator) undeleteTopic() bool {
 	s := o.anySite()
 	if len(s.softDeleted) == 0 {
@@ -149,10 +159,7 @@ func (o *operator) undeleteTopic() bool {
 // undelete brings back the oldest soft-deleted topic under a new name, or else replaces the topic that has its name.
 func (o *operator) undelete(s *site, as string) {
 	t := s.softDeleted[0]
-	hidden := s.Newest().Held(t.id)
-	if hidden == nil {
-		o.t.Fatalf("topic %v was purged without consent: %v", t.id, s.Newest().Evictions)
-	}
+	hidden := s.stillHeld(t)
 	s.softDeleted = s.softDeleted[1:]
 	as = cmp.Or(as, hidden.Deletion.Name)
 	if s.topics[as] != nil && s.Newest().WhyNotUndeletable(s.metadata(as)) != "" {
@@ -196,7 +203,7 @@ func (s *site) acceptHiddenLoss(survivor *Node) {
 	}
 	for _, t := range s.softDeleted {
 		t.position = 0
-		if im := s.Newest(); !im.Held(t.id).HasReplicaOn(im.Nodes[kafka.NodeID(survivor.ID)].Replica) {
+		if !s.stillHeld(t).HasReplicaOn(s.Newest().Nodes[kafka.NodeID(survivor.ID)].Replica) {
 			t.records = nil
 		}
 	}
