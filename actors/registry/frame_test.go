@@ -1,7 +1,7 @@
 package registry
 
 import (
-	"fmt"
+	"bytes"
 	"reflect"
 	"testing"
 )
@@ -15,7 +15,7 @@ func TestReleasedFrames(t *testing.T) {
 		`{"epoch":3}|||`: {Revision: revision{Epoch: 3}},
 	} {
 		m := f.encode()
-		if got := fmt.Sprintf("%s|%s|%s|%s", m.Revision, m.Query, m.Result, m.Body); got != want {
+		if got := string(bytes.Join([][]byte{m.Revision, m.Query, m.Result, m.Body}, []byte("|"))); got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
 		if again, err := decodeFrame(&m); err != nil || !reflect.DeepEqual(again, f) {

@@ -31,7 +31,7 @@ type Formats struct {
 	Unnamed []string
 
 	fset     *token.FileSet
-	seen     map[string]bool
+	structs  map[string]*types.Struct
 	encoders map[string]bool // "function#parameter" for the parameters that reach encoding/json
 }
 
@@ -44,7 +44,7 @@ type checkedPackage struct {
 // FindFormats type-checks the packages that patterns name in the module at root. A type is a format if it reaches
 // encoding/json, directly or through parameters of interface type, if it has a JSON tag, or if a format contains it.
 func FindFormats(root string, patterns ...string) (*Formats, error) {
-	f := &Formats{fset: token.NewFileSet(), seen: map[string]bool{}, encoders: map[string]bool{
+	f := &Formats{fset: token.NewFileSet(), structs: map[string]*types.Struct{}, encoders: map[string]bool{
 		"encoding/json.Marshal#0": true, "encoding/json.MarshalIndent#0": true, "encoding/json.Unmarshal#1": true,
 		"(*encoding/json.Encoder).Encode#0": true, "(*encoding/json.Decoder).Decode#0": true,
 	}}
@@ -181,6 +181,9 @@ func (f *Formats) visitDeclarations(p *types.Package) {
 func (f *Formats) describe(t types.Type, where string) string {
 	if n, ok := types.Unalias(t).(*types.Named); ok && n.Obj().Pkg() != nil {
 		where = n.Obj().Pkg().Name() + "." + n.Obj().Name()
+		if where == "jsontext.Value" { // from Go 1.27 on, json.RawMessage is an alias
+			where = "json.RawMessage"
+		}
 		methods := types.NewMethodSet(types.NewPointer(n))
 		if methods.Lookup(nil, "MarshalJSON") != nil || methods.Lookup(nil, "MarshalText") != nil {
 			return "custom(" + where + ")"
@@ -196,8 +199,8 @@ func (f *Formats) describe(t types.Type, where string) string {
 	case *types.Map:
 		return "map[" + f.describe(u.Key(), where) + "]" + f.describe(u.Elem(), where)
 	case *types.Struct:
-		if !f.seen[where] {
-			f.seen[where] = true
+		if f.structs[where] == nil {
+			f.structs[where] = u
 			f.describeFields(u, where)
 		}
 		return where

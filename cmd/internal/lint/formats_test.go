@@ -13,7 +13,8 @@ var pinFormats = flag.Bool("pin", false, "add new fields to "+pinnedFormats)
 
 const pinnedFormats = "../../../testdata/formats/fields.txt"
 
-// TestFormats fails when a stored or transmitted field has no explicit name, or differs from the pinned one.
+// TestFormats fails when a stored or transmitted field has no explicit name, differs from the pinned one, or is
+// encoded differently than in a release.
 func TestFormats(t *testing.T) {
 	t.Parallel()
 	found, err := FindFormats("../../..", "./actors/...", "./wal/...", "./raftnode/...", "./protocol/provision", "./protocol/must")
@@ -32,6 +33,7 @@ func TestFormats(t *testing.T) {
 	for _, line := range changed {
 		t.Errorf("%q was changed or removed, but existing data and older nodes use it; add a new field instead", line)
 	}
+	checkSamples(t, found.structs)
 	if *pinFormats && !t.Failed() {
 		pinned = slices.Sorted(slices.Values(append(pinned, added...)))
 		if err := os.WriteFile(pinnedFormats, []byte(strings.Join(pinned, "\n")+"\n"), 0o644); err != nil {

@@ -4,9 +4,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
-	"unicode"
 )
 
 func compile(t *testing.T, name string, negated bool) *regexp.Regexp {
@@ -29,13 +27,17 @@ func TestEveryNameHasAComplement(t *testing.T) {
 	}
 }
 
-// The table may be older than package unicode, which only adds characters.
-func TestTableAgreesWithGo(t *testing.T) {
-	for name, ranges := range unicode.Properties {
-		if strings.HasPrefix(name, "Other_") || len(ranges.R16) == 0 {
-			continue
-		}
-		first := rune(ranges.R16[0].Lo)
+// TestFirstCharacters has its values from package unicode in Go 1.26, which has the table's version of Unicode.
+func TestFirstCharacters(t *testing.T) {
+	for name, first := range map[string]rune{
+		"ASCII_Hex_Digit": 0x30, "Bidi_Control": 0x61c, "Dash": 0x2d, "Deprecated": 0x149, "Diacritic": 0x5e,
+		"Extender": 0xb7, "Hex_Digit": 0x30, "Hyphen": 0x2d, "IDS_Binary_Operator": 0x2ff0,
+		"IDS_Trinary_Operator": 0x2ff2, "Ideographic": 0x3006, "Join_Control": 0x200c, "Logical_Order_Exception": 0xe40,
+		"Noncharacter_Code_Point": 0xfdd0, "Pattern_Syntax": 0x21, "Pattern_White_Space": 0x9,
+		"Prepended_Concatenation_Mark": 0x600, "Quotation_Mark": 0x22, "Radical": 0x2e80, "STerm": 0x21,
+		"Sentence_Terminal": 0x21, "Soft_Dotted": 0x69, "Terminal_Punctuation": 0x21, "Unified_Ideograph": 0x3400,
+		"Variation_Selector": 0x180b, "White_Space": 0x9,
+	} {
 		if re := compile(t, name, false); !re.MatchString(string(first)) || (first > 0 && re.MatchString(string(first-1))) {
 			t.Errorf("%s does not begin at %U", name, first)
 		}
