@@ -41,6 +41,7 @@ func newPair(t *testing.T) *pair {
 	n.Autopilot, n.Backups, n.ClusterLinks, n.Transactions, n.Shares = pid, pid, pid, pid, pid
 	n.Registry, n.Uploader = pid, pid
 	n.Tables.Store(pid)
+	n.LagMonitor.Store(pid)
 	send := func(frame []byte) { p.frames = append(p.frames, frame) }
 	p.box, p.near, p.far = n.NewBox(), NewExchange(n, 0, send), NewExchange(n, 0, send)
 	p.Hand(p, &actor.Started{})

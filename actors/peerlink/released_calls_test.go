@@ -22,6 +22,7 @@ import (
 
 // TestReleasedCalls has the frames that the releases send and expect.
 func TestReleasedCalls(t *testing.T) {
+	const released = cluster.Level7
 	tested := []row{
 		enveloped(t, Health, "health", `{}`, extension.None{}, health.Report{NodeID: 2}),
 		enveloped(t, Secure, "secure", `{"Step":"x"}`, provision.Request{Step: "x"}, provision.Status{Node: 2}),
@@ -47,6 +48,9 @@ func TestReleasedCalls(t *testing.T) {
 		enveloped(t, LacksObject, "lacks-object", `"key"`, "key", true),
 		enveloped(t, ClientRequest, "client-request", `{"Principal":"User:a","Host":"::1","Frame":"YWJj"}`,
 			ProxiedRequest{Principal: "User:a", Host: "::1", Frame: []byte("abc")}, []byte("d")),
+		enveloped(t, TopicInUse, "topic-in-use", `"t"`, "t", true),
+		enveloped(t, ExpiringRows, "expiring-rows", `{"Topic":[7,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0],"Retention":5}`,
+			TableRetention{Topic: kafka.TopicID{7}, Retention: 5}, 3),
 		enveloped(t, AutopilotStatus, "autopilot", `null`, extension.None{}, message.AutopilotStatus{Leader: 2}),
 		enveloped(t, AutopilotPartitions, "autopilot", `{"from":0}`,
 			message.PartitionPageRequest{}, message.PartitionPage{Next: 9}),
@@ -88,7 +92,7 @@ func TestReleasedCalls(t *testing.T) {
 	}
 	for _, r := range table {
 		c := reflect.ValueOf(r).Elem()
-		if c.FieldByName("Level").Int() < int64(cluster.MaxLevel) && !slices.Contains(tested, r) {
+		if c.FieldByName("Level").Int() <= int64(released) && !slices.Contains(tested, r) {
 			t.Errorf("the call %s has a released feature level, but its frames are not tested", c.FieldByName("Name"))
 		}
 	}

@@ -19,5 +19,5 @@ VOLUME /data
 EXPOSE 9092 9093 8081
 ENV CHRONIK_DEFAULT_DATA_DIR=/data
 ENV CHRONIK_IN_IMAGE=true
-LABEL org.opencontainers.image.version="0.6.0"
+LABEL org.opencontainers.image.version="0.7.0"
 ENTRYPOINT ["/usr/lib/chronik/entrypoint"]

@@ -7,7 +7,7 @@ import (
 )
 
 // Number is the version of this tree.
-const Number = "0.6.0"
+const Number = "0.7.0"
 
 // version is set by the linker for a build with another name, such as a release candidate.
 var version = Number

@@ -2,7 +2,7 @@ package app
 
 import "chronik/actors/inprocess"
 
-// What releases up to 0.3.0 have added to the public API.
+// What releases up to 0.6.0 have added to the public API.
 var (
 	_ interface {
 		URLs() []string

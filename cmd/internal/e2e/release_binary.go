@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/klauspost/compress/zstd"
@@ -28,8 +29,15 @@ var (
 	ThirdRelease  = Release{"077e020920f5e871c9ccc12143ae9fa08f70cc6b", 4}
 	FourthRelease = Release{"0140cc190891fc16b9f3391e4bb6d6e211e935d8", 5}
 	FifthRelease  = Release{"1392f57506f9f1bf186af8db96432872c6866924", 6}
-	Releases      = []Release{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease}
+	SixthRelease  = Release{"91449600c5316ca2376da30f297ffaad23439a12", 7}
+	Releases      = []Release{FirstRelease, SecondRelease, ThirdRelease, FourthRelease, FifthRelease, SixthRelease}
+	LastRelease   = Releases[len(Releases)-1]
 )
+
+// ReleasesFrom returns the releases that support a feature level.
+func ReleasesFrom(level int) []Release {
+	return Releases[slices.IndexFunc(Releases, func(r Release) bool { return r.Level >= level }):]
+}
 
 func (r Release) String() string { return r.commit[:7] }
 

@@ -39,7 +39,7 @@ const (
 var lastRelease = struct {
 	e2e.Release
 	name string
-}{e2e.FifthRelease, "Chronik 0.5.0"}
+}{e2e.SixthRelease, "Chronik 0.6.0"}
 
 // pair is Chronik and a baseline, each with a topic for the same workload.
 type pair struct {

@@ -32,7 +32,7 @@ func expectOutput(c e2e.CommandLine, program string, code int, pattern, line str
 
 // TestAdminCallsAcrossReleases uses every released carrier in both directions.
 func TestAdminCallsAcrossReleases(t *testing.T) {
-	suite.Require(t, suite.Extended) // CI builds only the first and the last release
+	suite.Require(t, suite.Extended) // CI builds only the last release
 	t.Parallel()
 	released, current := e2e.SecondRelease.Binary(t), e2e.Binary(t)
 	t.Run("released command", func(t *testing.T) { useAdminCalls(t, released, current, "needs Alter") })

@@ -97,7 +97,7 @@ func openSecuredNode(t *testing.T, r e2e.Release) {
 
 	s.start("data", "bucket")
 	s.observe().include(t, facts)
-	if out := s.run("cluster upgrade"); !strings.Contains(out, raisedToHighest) {
+	if out := s.run("cluster upgrade"); !strings.Contains(out, raisedFrom(r.Level)) {
 		t.Fatal(out)
 	}
 	s.Stopped(t)

@@ -33,10 +33,16 @@ var fixtures = []e2e.Fixture{
 	{By: e2e.ThirdRelease, Name: "three-nodes", Nodes: 3, Level: 4},
 	{By: e2e.FourthRelease, Name: "three-nodes", Nodes: 3, Level: 5},
 	{By: e2e.FifthRelease, Name: "three-nodes", Nodes: 3, Level: 6},
+	{By: e2e.SixthRelease, Name: "three-nodes", Nodes: 3, Level: 7},
 }
 
-// raisedToHighest is what `cluster upgrade` prints.
-var raisedToHighest = fmt.Sprint("raised the cluster feature level to ", cluster.MaxLevel)
+// raisedFrom returns what `cluster upgrade` prints at a feature level.
+func raisedFrom(level int) string {
+	if level == int(cluster.MaxLevel) {
+		return "nothing to do"
+	}
+	return fmt.Sprint("raised the cluster feature level to ", cluster.MaxLevel)
+}
 
 // TestReleaseData opens data directories that a release wrote. Clients must see what they saw with that
 // release, before and after the feature level is raised.
@@ -58,7 +64,7 @@ func TestReleaseData(t *testing.T) {
 				}
 			}
 			same()
-			c.Command(t, []string{"upgrade"}, fmt.Sprint("cluster feature level: ", f.Level), raisedToHighest)
+			c.Command(t, []string{"upgrade"}, fmt.Sprint("cluster feature level: ", f.Level), raisedFrom(f.Level))
 			c.StopAll(t)
 			c.StartAll(t, e2e.Binary(t))
 			same()

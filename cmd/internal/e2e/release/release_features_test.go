@@ -123,7 +123,7 @@ func (c *featureCluster) checkDelay() {
 func TestReleaseFeatures(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
-	eachRelease(t, e2e.Releases[3:], openFeatures)
+	eachRelease(t, e2e.ReleasesFrom(5), openFeatures)
 }
 
 func openFeatures(t *testing.T, r e2e.Release) {
@@ -152,7 +152,7 @@ func openFeatures(t *testing.T, r e2e.Release) {
 	c.run("expired", "topic produce expiring")
 	c.awaitOutput("topic consume expiring --to-end", "")
 
-	c.Command(t, []string{"upgrade"}, raisedToHighest)
+	c.Command(t, []string{"upgrade"}, raisedFrom(r.Level))
 	c.StopAll(t)
 	c.StartAll(t, c.program)
 	c.run(`{"id":3}`, "topic produce orders --value-schema orders-value")

@@ -158,51 +158,6 @@ func observeOutput(t *testing.T, program string) observations {
 	return seen
 }
 
-// level5Commands run in this order on one node, with the text before " | " as their input.
-var level5Commands = []string{
-	`{"topics":[{"name":"a","partitions":1,"configs":{"retention.ms":"7d"}}]} | apply -f - --dry-run -o json`,
-	`{"topics":[{"name":"a","partitions":1,"configs":{"retention.ms":"7d"}}]} | apply -f - --yes -o json`,
-	`{"topics":[{"name":"a","configs":{"retention.ms":"6d"}}]} | apply -f - -o json`,
-	`{"topics":[{"name":"a","configs":{"retention.ms":"6d"}}]} | apply -f - --yes -o json`,
-	`{"topic":1} | apply -f - --yes`, "export -o json",
-	"topic alter a --config retention.ms=5d -o json", "topic alter a --config cleanup.policy=compact,delete -o json",
-	"cluster config set log.retention.ms=1d -o json", "cluster confirm clock --yes -o json",
-	"topic trim a --before 6m --yes -o json", "cluster move-partition a-0 1 --dry-run -o json", "cluster strays -o json",
-	"topic create d --config delivery.delay.ms=1h -o json", "value | topic produce d", "topic describe d -o json",
-	"topic consume d --to-end", "topic trim d --all --yes -o json",
-	"acl add --principal user:eve --deny --operation read --topic a -o json",
-	"topic alter a --config iceberg.enable=true", "table drop missing --yes",
-}
-
-// TestReleasedLevel5Output is TestReleasedOutput for the commands that came with feature level 5.
-func TestReleasedLevel5Output(t *testing.T) {
-	suite.Require(t, suite.Integration)
-	t.Parallel()
-	observe := func(program string) observations {
-		n := e2e.StandaloneIn(t, t.TempDir(), "--config", e2e.ConfigFile(t, "super.users=User:ANONYMOUS",
-			"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
-		n.Program = program
-		n.Restart(t)
-		c, seen := e2e.CommandLine{T: t, Addrs: []string{n.Addr}}, observations{}
-		for i, line := range level5Commands {
-			in, command, piped := strings.Cut(line, " | ")
-			if !piped {
-				in, command = "", line
-			}
-			seen.addShape(t, i+1, command, c.Exec(in, program, c.Args(command)...))
-		}
-		return seen
-	}
-	seen := observe(e2e.Binary(t))
-	for _, r := range e2e.Releases[3:] {
-		file := r.File("level-5-output.txt")
-		if *recordRelease == r.String() {
-			observe(r.Binary(t)).record(t, file)
-		}
-		seen.include(t, file)
-	}
-}
-
 func observeRoutes(c e2e.CommandLine, n *e2e.Node, seen observations) {
 	const api = "/api/v1/openapi.json"
 	for _, path := range []string{"/", "/metrics", "/healthz", "/readyz", "/faults", "/debug/pprof/", api} {

@@ -3,6 +3,7 @@
 package release
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -89,7 +90,10 @@ func (p *linkedPair) run(n *e2e.Node, in, line string) string {
 func TestReleaseStandby(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
-	r := e2e.ThirdRelease
+	eachRelease(t, []e2e.Release{e2e.ThirdRelease, e2e.SixthRelease}, openStandby)
+}
+
+func openStandby(t *testing.T, r e2e.Release) {
 	archive, facts := r.File("standby.tar.zst"), r.File("standby.txt")
 	if *recordRelease == r.String() {
 		recordStandby(t, r, archive)
@@ -119,6 +123,7 @@ func observeStandby(t *testing.T, archive, program string) observations {
 	p.kill()
 	p.start()
 	observeData("upgraded")
+	seen.addShape(t, 0, "link prune dr --dry-run -o json", p.try(p.broker, "", "link prune dr --dry-run -o json"))
 
 	p.run(p.primary, `{"id":3}`, "topic produce orders --value-schema orders-value")
 	p.run(p.broker, "", "link update dr --source "+p.primary.Addr)
@@ -137,6 +142,9 @@ func recordStandby(t *testing.T, r e2e.Release, archive string) {
 	p := newLinkedPair(t, dir, r.Binary(t))
 	p.start()
 	p.run(p.primary, "", "topic create orders")
+	if r.Level >= 7 {
+		p.run(p.primary, "", "topic create orphan")
+	}
 	for i, field := range []string{"", `,{"name":"note","type":"string","default":""}`} {
 		p.run(p.primary, fmt.Sprintf(orderSchema, field), "schema register orders-value -")
 		p.run(p.primary, fmt.Sprintf(`{"id":%d}`, i+1), "topic produce orders --value-schema orders-value")
@@ -148,6 +156,16 @@ func recordStandby(t *testing.T, r e2e.Release, archive string) {
 	p.run(p.broker, "", "cluster pin local")
 	p.run(p.broker, "", "link create dr --source "+p.primary.Addr)
 	p.run(p.broker, "", "link status dr --wait 1m")
+	if r.Level >= 7 {
+		p.run(p.broker, "", "link update dr --prune-after 876000h")
+		p.run(p.primary, "", "topic delete orphan --yes")
+		e2e.Eventually(t, time.Minute, "an orphaned mirror", func() error {
+			if out := p.run(p.broker, "", "link status dr -o json"); !strings.Contains(out, `"orphaned"`) {
+				return errors.New(out)
+			}
+			return nil
+		})
+	}
 	p.run(p.broker, "", "link pause dr") // the primary's port will belong to someone else
 	p.kill()
 	if err := e2e.PackDir(dir, archive); err != nil {

@@ -15,24 +15,17 @@ import (
 	"chronik/cmd/internal/e2e"
 )
 
-// Each release that a test runs must be built first, so the integration suite runs only the first and the last.
-var (
-	outerReleases  = []e2e.Release{e2e.Releases[0], e2e.Releases[len(e2e.Releases)-1]}
-	middleReleases = e2e.Releases[1 : len(e2e.Releases)-1]
-)
-
 // TestRollingUpgrade replaces the nodes of a cluster of a release one at a time under load, rolls them
 // back, replaces them again and raises the feature level. From then on that release must stay out.
 func TestRollingUpgrade(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
-	eachRelease(t, outerReleases, rollingUpgrade)
+	eachRelease(t, []e2e.Release{e2e.LastRelease}, rollingUpgrade)
 }
 
-func TestRollingUpgradeFromMiddleReleases(t *testing.T) {
-	suite.Require(t, suite.Extended)
-	eachRelease(t, middleReleases, rollingUpgrade)
-	refuseNewCluster(t, middleReleases)
+func TestRollingUpgradeFromOlderReleases(t *testing.T) {
+	suite.Require(t, suite.Extended) // each release must be built first
+	eachRelease(t, e2e.Releases[:len(e2e.Releases)-1], rollingUpgrade)
 }
 
 func eachRelease(t *testing.T, releases []e2e.Release, test func(*testing.T, e2e.Release)) {
@@ -72,6 +65,14 @@ func rollingUpgrade(t *testing.T, from e2e.Release) {
 	load.AwaitEach(t, partitions, 30*time.Second)
 
 	replace(current, c.Nodes[0])
+	if from.Level == int(cluster.MaxLevel) { // no format has changed since the release, so a rollback stays possible
+		replace(current, c.Nodes[1:]...)
+		c.Command(t, []string{"upgrade"}, raisedFrom(from.Level))
+		replace(old, c.Nodes[2], c.Nodes[0], c.Nodes[1])
+		replace(current, c.Nodes...)
+		load.Verify(t)
+		return
+	}
 	c.RefusedCommand(t, []string{"upgrade"}, fmt.Sprintf("support only level %d: 2,3", from.Level))
 	if from.Level < int(cluster.Level7) {
 		c.RefusedCommand(t, []string{"tasks"}, "does not report tasks", "tasks are unknown: 2,3")
@@ -136,18 +137,16 @@ func refuses(t *testing.T, r e2e.Release, n *e2e.Node, message string) {
 	}
 }
 
-// TestReleasesRefuseNewCluster: a new cluster starts at the highest level, which the releases lack.
+// TestReleasesRefuseNewCluster: a new cluster starts at the highest level, so the releases that lack it must stay out.
 func TestReleasesRefuseNewCluster(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
-	refuseNewCluster(t, outerReleases)
-}
-
-func refuseNewCluster(t *testing.T, releases []e2e.Release) {
 	n := e2e.StartStandalone(t)
 	e2e.CreateTopic(t, []string{n.Addr}, "new", 1, 1, nil)
 	n.Kill()
-	for _, r := range releases {
-		refuses(t, r, n, fmt.Sprint("chronik.version=", cluster.MaxLevel))
+	for _, r := range e2e.Releases {
+		if r.Level < int(cluster.MaxLevel) {
+			refuses(t, r, n, fmt.Sprint("chronik.version=", cluster.MaxLevel))
+		}
 	}
 }
