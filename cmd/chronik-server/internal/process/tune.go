@@ -69,8 +69,8 @@ const (
 	// higher. One busy partition has between 4 and 16 MB, depending on when it last flushed, and if the heap's goal
 	// follows that, the runtime keeps returning pages and fetching them again: 3,500 a second, for 5 % of the CPU time.
 	leastLive = 4 << 20
-	// A broker is busy if it has allocated busyFrom bytes in the last second, and calm after calmAfter
-	// seconds in which it was not busy. Then its free memory is returned to the system.
+	// A broker is busy if it has allocated busyFrom bytes in the last second, except in a burst, and calm after
+	// calmAfter seconds in which it was not busy. Then its free memory is returned to the system.
 	busyFrom  = 8 << 20
 	calmAfter = 10
 	// gcShare is the share of a core that collections should take. A broker whose collections at busyLeastPercent would
@@ -116,6 +116,7 @@ type collections struct {
 	writing     bool    // the node wrote to its log in the last second
 	memory      uint64  // the node's budget
 	costly      int     // consecutive seconds in which collections would have exceeded gcShare
+	heavy       int     // consecutive seconds in which busyFrom bytes were allocated
 	roomHeld    int     // busy seconds for which room stays, even if less would do
 }
 
@@ -125,17 +126,22 @@ func (c *collections) neededRoom(allocated, live uint64) uint64 {
 	c.rate += (float64(min(allocated, busyFrom)) - c.rate) / 8
 	sustained := min(c.rate, float64(allocated)) // neither a burst nor a load that has ended
 	room := min(uint64(sustained*c.cost/gcShare), maxHeadroom, c.memory/memoryParts)
+	c.heavy++
 	if allocated < busyFrom {
+		c.heavy = 0
 		room = min(room, headroom)
 	}
+	// A short burst that fits into a calm heap is no load. With 50,000 idle replicas, one scrape allocates 13 MB.
+	burst := c.heavy < steadyAfter && allocated < live*calmPercent/100
+	busy := c.heavy > 0 && !burst
 	c.costly++
 	if !c.writing || room <= max(live, leastLive)*busyLeastPercent/100 {
 		c.costly = 0
 	}
 	switch {
-	case allocated >= busyFrom && c.costly >= steadyAfter:
+	case busy && c.costly >= steadyAfter:
 		return max(headroom, room)
-	case allocated >= busyFrom:
+	case busy:
 		return headroom
 	case c.costly < steadyAfter:
 		return 0
@@ -176,7 +182,7 @@ func (c *collections) look(allocated, live uint64, replicas int64) (percent int,
 	case c.calm == calmAfter || c.calm == calmAfter+1:
 		c.room = 0
 		return calmPercent, true
-	case c.grownAt > 0 && allocated >= c.grownAt:
+	case c.grownAt > 0 && allocated >= c.grownAt && c.heavy == 0: // a burst may be the start of a load
 		idle := c.calm-c.stepFrom > idlePeriod
 		c.grownAt, c.stepFrom = allocated+live/idleGrowth, c.calm
 		if !idle {

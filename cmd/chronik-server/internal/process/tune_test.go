@@ -82,6 +82,27 @@ func TestCostlyCollectionsGetRoom(t *testing.T) {
 	}
 }
 
+// TestScrapedCrowdedNodeCalmsDown: scrapes must neither keep the memory from being returned, nor have it returned again
+// and again, which takes two collections each time.
+func TestScrapedCrowdedNodeCalmsDown(t *testing.T) {
+	const replicas, live, scrape = 50_000, 200 << 20, 20 << 20
+	for _, every := range []int{2, 5, 15} {
+		c, forced := collections{replicas: replicas, cost: 0.3, memory: 8 << 30}, 0
+		for second := range 120 {
+			allocated := c.allocated
+			if second%every == 0 {
+				allocated += scrape
+			}
+			if _, giveBack := c.look(allocated, live, replicas); giveBack {
+				forced++
+			}
+		}
+		if forced != 2 {
+			t.Errorf("%d forced collections with a scrape every %d s, want 2", forced, every)
+		}
+	}
+}
+
 func TestRoomFitsSmallBudget(t *testing.T) {
 	c := collections{cost: 1, writing: true, memory: 128 << 20}
 	for range 60 {
