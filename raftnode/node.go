@@ -141,6 +141,11 @@ func (n *Node) Step(m *pb.Message) error {
 	if n.rn == nil && m.GetType() == pb.MsgHeartbeatResp && wal.Term(m.GetTerm()) <= n.st.hard.Term {
 		return nil // to the last heartbeat before Release
 	}
+	if m.GetType() == pb.MsgApp {
+		// Raft's response shares this pointer and waits for the disk. A pointer into a decoded message would keep its
+		// entries alive, including those that Raft has refused and no budget counts.
+		m.From = new(from)
+	}
 	return n.raw().Step(m)
 }
 

@@ -1,8 +1,10 @@
 package raftnode
 
 import (
+	"runtime"
 	"testing"
 	"testing/cryptotest"
+	"weak"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -39,6 +41,33 @@ func TestEntriesAreFresh(t *testing.T) {
 	for i, want := range map[wal.Index]string{2: "a", 3: "b", 4: "c"} {
 		if e, ok := n.Entry(i); !ok || string(e.Data) != want {
 			t.Errorf("entry %d is %q", i, e.Data)
+		}
+	}
+}
+
+// TestResponseDoesNotRetainAppend uses messages that are one allocation, like those from the network.
+func TestResponseDoesNotRetainAppend(t *testing.T) {
+	for name, after := range map[string]uint64{"duplicate": 0, "rejected": 5} {
+		n := newLab(2).peers[0].n
+		step := func(after uint64) weak.Pointer[pb.Message] {
+			d := &struct {
+				message pb.Message
+				from    uint64
+			}{from: 2}
+			d.message = pb.Message{Type: pb.MsgApp.Enum(), From: &d.from, To: new(uint64(1)), Term: new(uint64(1)),
+				Index: &after, LogTerm: new(min(after, 1)), Entries: toRaft([]wal.Entry{{Index: wal.Index(after + 1), Term: 1}})}
+			if err := n.Step(&d.message); err != nil {
+				t.Fatal(err)
+			}
+			return weak.Make(&d.message)
+		}
+		step(0)
+		n.Ready()
+		message := step(after)
+		responses := n.Ready().Appends[0].Responses
+		runtime.GC()
+		if message.Value() != nil || responses[0].GetTo() != 2 {
+			t.Errorf("%s: the append is retained by %v", name, responses)
 		}
 	}
 }

@@ -3,6 +3,8 @@ package message
 import (
 	"bytes"
 	"sync/atomic"
+
+	"chronik/wal"
 )
 
 // FrameLease is a reference count that keeps a received frame's buffer out of its pool while Raft messages point into it.
@@ -17,7 +19,9 @@ type FrameLease struct {
 // Lend gives m a reference to the buffer until m.Detach is called. If l is nil, the entries are copied immediately.
 func (l *FrameLease) Lend(m *RaftMessage) {
 	if l == nil {
-		m.copyEntries()
+		for _, e := range m.Msg.Entries {
+			e.Data = bytes.Clone(e.Data)
+		}
 	} else if len(m.Msg.Entries) > 0 {
 		l.borrowers.Add(1)
 		m.lease = l
@@ -31,13 +35,17 @@ func (l *FrameLease) Release() {
 	}
 }
 
-// Detach copies the entries out of their frame. A receiver calls it before it keeps any.
-func (m *RaftMessage) Detach() {
-	if m.lease != nil {
-		m.copyEntries()
-		m.lease.Release()
-		m.lease = nil
+// Detach copies the entries out of their frame. A receiver calls it before it keeps any. Entries that its log
+// already has share that data instead: while a follower's disk is slow, the leader repeats them with every probe.
+func (m *RaftMessage) Detach(stored func(wal.Index) (wal.Entry, bool)) {
+	for _, e := range m.Msg.GetEntries() {
+		if have, ok := stored(wal.Index(e.GetIndex())); ok && bytes.Equal(have.Data, e.Data) {
+			e.Data = have.Data
+		} else if m.lease != nil {
+			e.Data = bytes.Clone(e.Data)
+		}
 	}
+	m.Discard()
 }
 
 // Discard releases the frame of a message that will not be used.
@@ -45,11 +53,5 @@ func (m *RaftMessage) Discard() {
 	if m.lease != nil {
 		m.lease.Release()
 		m.lease = nil
-	}
-}
-
-func (m *RaftMessage) copyEntries() {
-	for _, e := range m.Msg.Entries {
-		e.Data = bytes.Clone(e.Data)
 	}
 }

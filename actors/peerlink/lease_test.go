@@ -10,6 +10,7 @@ import (
 
 	"chronik/actors/env"
 	"chronik/actors/message"
+	"chronik/wal"
 )
 
 // TestEntriesOutliveTheirFrame ends the holds on a frame in any order, and overwrites it when it is freed.
@@ -32,13 +33,27 @@ func TestEntriesOutliveTheirFrame(t *testing.T) {
 		}
 		for _, m := range got {
 			lease.Lend(m)
-			steps = append(steps, m.Detach, m.Detach)
+			detach := func() { m.Detach(func(wal.Index) (wal.Entry, bool) { return wal.Entry{}, false }) }
+			steps = append(steps, detach, detach)
 		}
 		for _, i := range rng.Perm(len(steps)) {
 			steps[i]()
 		}
 		if intact := bytes.Equal(encodeAll(got), want); !intact || freed != 1 {
 			t.Errorf("seed %d: intact: %v; freed %d times", seed, intact, freed)
+		}
+	}
+}
+
+func TestRepeatedEntriesAreNotCopied(t *testing.T) {
+	stored := wal.Entry{Data: []byte("old")}
+	for _, lease := range []*message.FrameLease{nil, {}} {
+		repeated, replacing := &raftpb.Entry{Data: []byte("old")}, &raftpb.Entry{Data: []byte("new")}
+		m := &message.RaftMessage{Msg: &raftpb.Message{Entries: []*raftpb.Entry{repeated, replacing}}}
+		lease.Lend(m)
+		m.Detach(func(wal.Index) (wal.Entry, bool) { return stored, true })
+		if shared := &repeated.Data[0] == &stored.Data[0]; !shared || string(replacing.Data) != "new" {
+			t.Errorf("the repeated entry is shared: %v; the other one is %q", shared, replacing.Data)
 		}
 	}
 }

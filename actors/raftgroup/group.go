@@ -145,7 +145,7 @@ func (g *Group) Receive(ctx actor.Context) bool {
 	case *flush:
 		g.flush()
 	case *message.RaftMessage:
-		m.Detach()
+		m.Detach(g.rn.Entry)
 		g.step(m)
 	case *message.WriteDone:
 		g.writeDone(m)
