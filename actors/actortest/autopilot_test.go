@@ -1,11 +1,9 @@
 package actortest
 
 import (
-	"cmp"
 	"maps"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"testing/cryptotest"
@@ -315,27 +313,24 @@ func TestAutopilotAvoidsFullDisk(t *testing.T) {
 	}
 }
 
-// TestSimulationDeaths runs CHRONIK_SIM_DEATHS seeds from CHRONIK_SIM_FIRST (1) on, the first one twice.
+// TestSimulationDeaths runs its first seed twice.
 func TestSimulationDeaths(t *testing.T) {
 	suite.Require(t, suite.Integration)
-	first, _ := strconv.ParseUint(cmp.Or(os.Getenv("CHRONIK_SIM_FIRST"), "1"), 10, 64)
-	seeds, _ := strconv.ParseUint(os.Getenv("CHRONIK_SIM_DEATHS"), 10, 64)
 	var tell func(string)
 	if os.Getenv("CHRONIK_SIM_TELL") != "" {
 		tell = func(line string) { t.Log(line) }
 	}
-	for i := range cmp.Or(seeds, suite.Size[uint64](t, 1, 100)) {
-		t.Run(strconv.FormatUint(first+i, 10), func(t *testing.T) {
-			hash, err := SimulateDeaths(t, first+i, tell)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if i > 0 {
-				return
-			}
-			if again, _ := SimulateDeaths(t, first, nil); again != hash {
-				t.Errorf("the second run has the trace %x, the first %x", again, hash)
-			}
-		})
-	}
+	first := suite.Seed(t)
+	suite.Seeds(t, 1, 100, func(t *testing.T, seed uint64) {
+		hash, err := SimulateDeaths(t, seed, tell)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if seed > first {
+			return
+		}
+		if again, _ := SimulateDeaths(t, first, nil); again != hash {
+			t.Errorf("the second run has the trace %x, the first %x", again, hash)
+		}
+	})
 }

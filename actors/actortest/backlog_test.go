@@ -11,7 +11,7 @@ import (
 // TestSegmentsFallBehind: the log of some nodes goes on, and their segments do not. What waits in their memory is
 // bounded. If it is one node, the others take over; and afterwards everything is there.
 func TestSegmentsFallBehind(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint("one of ", nodes), func(t *testing.T) {
 			c, w := working(t, nodes)

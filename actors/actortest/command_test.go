@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"strconv"
 	"testing"
 )
@@ -26,6 +27,11 @@ func TestForCommand(t *testing.T) {
 	}
 	for s := first; s < first+seeds; s += step {
 		t.Run(strconv.FormatUint(s, 10), func(t *testing.T) {
+			defer func() { // the job goes on with its other seeds
+				if r := recover(); r != nil {
+					fmt.Fprintf(out, "SEED %d {} 0 %q\n", s, fmt.Sprintf("panic: %v\n%s", r, debug.Stack()))
+				}
+			}()
 			x, hash, err := Simulate(t, s, seeds > 1, tell)
 			wrong := ""
 			if err != nil {

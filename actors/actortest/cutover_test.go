@@ -7,7 +7,6 @@ import (
 	"os"
 	"reflect"
 	"slices"
-	"strconv"
 	"testing"
 	"testing/cryptotest"
 	"time"
@@ -22,22 +21,16 @@ import (
 	"chronik/wal"
 )
 
-// TestSimulationCutover runs CHRONIK_SIM_CUTOVERS seeds (3) from CHRONIK_SIM_FIRST (1) on. In each, two clusters are
-// linked amid faults. Then come a promotion with forwarding, a switchover and back (also after a drill), or a failover,
-// with a chance of a fault at each change of a mirror's metadata.
+// TestSimulationCutover links two clusters amid faults. Then come a promotion with forwarding, a switchover and back
+// (also after a drill), or a failover, with a chance of a fault at each change of a mirror's metadata.
 func TestSimulationCutover(t *testing.T) {
 	suite.Require(t, suite.Integration)
-	first, _ := strconv.ParseUint(os.Getenv("CHRONIK_SIM_FIRST"), 10, 64)
-	seeds, _ := strconv.ParseUint(os.Getenv("CHRONIK_SIM_CUTOVERS"), 10, 64)
 	struck := map[cluster.MirrorState]int{}
-	for i := range cmp.Or(seeds, 3) {
-		seed := cmp.Or(first, 1) + i
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			if hash := runCutover(t, seed, struck); seed%10 == 0 && hash != runCutover(t, seed, struck) {
-				t.Error("the second run of the seed has another trace")
-			}
-		})
-	}
+	seeds := suite.Seeds(t, 3, 40, func(t *testing.T, seed uint64) {
+		if hash := runCutover(t, seed, struck); seed%10 == 0 && hash != runCutover(t, seed, struck) {
+			t.Error("the second run of the seed has another trace")
+		}
+	})
 	t.Logf("faults by the state that they followed: %v", struck)
 	if seeds >= 20 && len(struck) < 6 {
 		t.Error("a state had no fault")

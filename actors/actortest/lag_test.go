@@ -15,7 +15,7 @@ import (
 // TestLagOfPartitionsElsewhere: /metrics has the lag of a group whose topic has no replica on the node of the
 // group's coordinator.
 func TestLagOfPartitionsElsewhere(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	c := founded(t, 3, 1)
 	admin := c.NewClient("admin")
 	c.Nodes[3].Start()

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strconv"
 	"strings"
 	"testing"
 	"testing/cryptotest"
@@ -17,17 +16,6 @@ import (
 	"chronik/wal/verify"
 	"chronik/wal/vfs/memfs"
 )
-
-// eachLossSeed runs seeds 1 to CHRONIK_SIM_LOSSES.
-func eachLossSeed(t *testing.T, run func(t *testing.T, seed uint64)) {
-	seeds := suite.Size[uint64](t, 2, 40)
-	if n, err := strconv.ParseUint(os.Getenv("CHRONIK_SIM_LOSSES"), 10, 64); err == nil {
-		seeds = n
-	}
-	for seed := uint64(1); seed <= seeds; seed++ {
-		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { run(t, seed) })
-	}
-}
 
 // startLoss starts a cluster whose partitions are written and moved under faults.
 func startLoss(t *testing.T, seed uint64, nodes int) (*lossClients, *Faults) {
@@ -56,7 +44,7 @@ func startLoss(t *testing.T, seed uint64, nodes int) (*lossClients, *Faults) {
 // again. In odd seeds faults go on meanwhile; in even ones the survivors were in sync, so nothing may be lost.
 // Then the nodes return, with their old data or with none.
 func TestSimulationUncleanElection(t *testing.T) {
-	eachLossSeed(t, func(t *testing.T, seed uint64) {
+	suite.Seeds(t, 2, 40, func(t *testing.T, seed uint64) {
 		w, f := startLoss(t, seed, 5)
 		c, inSync := w.c, seed%2 == 0
 		w.moving = false
@@ -104,7 +92,7 @@ func TestSimulationUncleanElection(t *testing.T) {
 // TestSimulationRecover: all nodes but one are lost. The survivor is recovered, with power cuts in the middle of
 // that and of its start. The old nodes return and must stay out; with empty disks they join.
 func TestSimulationRecover(t *testing.T) {
-	eachLossSeed(t, func(t *testing.T, seed uint64) {
+	suite.Seeds(t, 2, 40, func(t *testing.T, seed uint64) {
 		w, f := startLoss(t, seed, []int{3, 5}[seed%2])
 		c := w.c
 		survivor := c.Nodes[c.Rand.IntN(len(c.Nodes))]

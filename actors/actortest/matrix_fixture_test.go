@@ -2,18 +2,16 @@ package actortest
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"maps"
-	"os"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"chronik/actors/access/auth"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/broker"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
@@ -221,11 +219,7 @@ func newMatrixRun(t *testing.T, f *matrixFixture, seed uint64, nodes int, url st
 
 // fillMatrix returns a running cluster with records and two restore points.
 func fillMatrix(t *testing.T, nodes int) *matrixRun {
-	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("CHRONIK_SEED"), "1"), 10, 64)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := newMatrixRun(t, &matrixFixture{versions: map[string][][]byte{}}, seed, nodes, ObjectStoreURL)
+	r := newMatrixRun(t, &matrixFixture{versions: map[string][][]byte{}}, suite.Seed(t), nodes, ObjectStoreURL)
 	r.RestartAll()
 	r.remember()
 	r.createTopics()

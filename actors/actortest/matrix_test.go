@@ -163,9 +163,7 @@ func (f *matrixFixture) orders(name string) []string {
 // TestDamageMatrix damages one file or object of a stopped cluster in each cell. The cluster must then serve every record,
 // or report the damage with a remedy that works. Cells are named FIXTURE/KIND/FILE/DAMAGE/ORDER.
 func TestDamageMatrix(t *testing.T) {
-	if !suite.Selected(t, suite.Extended) {
-		suite.Require(t, suite.Integration)
-	}
+	suite.Require(t, suite.Integration)
 	for _, name := range slices.Sorted(maps.Keys(matrixFixtures)) {
 		t.Run(name, func(t *testing.T) {
 			f := matrixFixtures[name](t)

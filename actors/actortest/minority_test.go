@@ -1,8 +1,6 @@
 package actortest
 
 import (
-	"os"
-	"strconv"
 	"testing"
 	"testing/cryptotest"
 	"time"
@@ -12,17 +10,11 @@ import (
 
 // TestSimulationMinority: the faults end, but one node does not return. The others are a majority of every
 // group: each partition acknowledges more records within ten election timeouts, and everything that clients
-// have begun is completed. Then the node returns. CHRONIK_SIM_MINORITY is the number of seeds (6).
+// have begun is completed. Then the node returns.
 func TestSimulationMinority(t *testing.T) {
 	suite.Require(t, suite.Integration)
-	seeds := uint64(6)
-	if n, err := strconv.ParseUint(os.Getenv("CHRONIK_SIM_MINORITY"), 10, 64); err == nil {
-		seeds = n
-	}
 	slowest := time.Duration(0)
-	for seed := uint64(1); seed <= seeds; seed++ {
-		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { slowest = max(slowest, withoutOne(t, seed)) })
-	}
+	seeds := suite.Seeds(t, 6, 6, func(t *testing.T, seed uint64) { slowest = max(slowest, withoutOne(t, seed)) })
 	t.Logf("%d clusters without one of their nodes: every partition acknowledged more within %v", seeds, slowest)
 }
 

@@ -4,9 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
@@ -105,33 +103,13 @@ type operator struct {
 	erasedByTime bool
 }
 
-// operatorSeeds returns CHRONIK_SIM_FIRST and CHRONIK_SIM_OPERATOR, or else 1 and the usual number of seeds.
-func operatorSeeds(usual uint64) (first, seeds uint64) {
-	first, seeds = 1, usual
-	if n, err := strconv.ParseUint(os.Getenv("CHRONIK_SIM_OPERATOR"), 10, 64); err == nil {
-		seeds = n
-	}
-	if n, err := strconv.ParseUint(os.Getenv("CHRONIK_SIM_FIRST"), 10, 64); err == nil {
-		first = n
-	}
-	return first, seeds
-}
-
 func TestSimulationOperator(t *testing.T) {
-	if os.Getenv("CHRONIK_SIM_OPERATOR") == "" {
-		suite.Require(t, suite.Integration)
-	}
-	first, seeds := operatorSeeds(suite.Size[uint64](t, 35, 200))
-	counts, ran := map[string]int{"deleted object": 0, "finding": 0, "commit": 0, "catalog POST": 0, "catalog DELETE": 0}, 0
+	suite.Require(t, suite.Integration)
+	counts := map[string]int{"deleted object": 0, "finding": 0, "commit": 0, "catalog POST": 0, "catalog DELETE": 0}
 	for _, a := range operatorActions {
 		counts[a.name] = 0
 	}
-	for seed := first; seed < first+seeds; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			ran++
-			operate(t, seed, counts)
-		})
-	}
+	ran := suite.Seeds(t, 4, 200, func(t *testing.T, seed uint64) { operate(t, seed, counts) })
 	t.Log(counts)
 	for what, n := range counts {
 		if n == 0 && ran >= 35 {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -64,31 +63,26 @@ var turnoverActions = []struct {
 }
 
 func TestSimulationTurnover(t *testing.T) {
-	if os.Getenv("CHRONIK_SIM_OPERATOR") == "" {
-		suite.Require(t, suite.Integration)
-	}
-	first, seeds := operatorSeeds(suite.Size[uint64](t, 4, 100))
+	suite.Require(t, suite.Integration)
 	var deck []int
 	for i, a := range turnoverActions {
 		deck = append(deck, slices.Repeat([]int{i}, a.weight)...)
 	}
 	counts := map[string]int{}
-	for seed := first; seed < first+seeds; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			o := newTurnover(t, seed)
-			for step := 0; step < turnoverSteps; {
-				a := turnoverActions[oneOf(o.rand, deck...)]
-				t.Logf("%v: %s", o.c.Now, a.name)
-				AtLevel(o.supported, func() {
-					if a.run(o) {
-						step++
-						counts[a.name]++
-						o.check()
-					}
-				})
-			}
-		})
-	}
+	suite.Seeds(t, 4, 100, func(t *testing.T, seed uint64) {
+		o := newTurnover(t, seed)
+		for step := 0; step < turnoverSteps; {
+			a := turnoverActions[oneOf(o.rand, deck...)]
+			t.Logf("%v: %s", o.c.Now, a.name)
+			AtLevel(o.supported, func() {
+				if a.run(o) {
+					step++
+					counts[a.name]++
+					o.check()
+				}
+			})
+		}
+	})
 	t.Log(counts)
 }
 

@@ -17,7 +17,7 @@ import (
 // TestRestartOfCrowdedNode has more partitions than may wake at once. A graceful restart costs one election for each
 // that the node led, and a few messages for each of the others.
 func TestRestartOfCrowdedNode(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	const each = 600
 	c := crowdedCluster(t, each)
 	n := c.Nodes[2]

@@ -229,7 +229,7 @@ func TestRebuildReservesLargeBatches(t *testing.T) {
 // TestRebuildUsesTheDevice: the busiest volume is at 0.8 of its limit. That is the limit of requests if partitions or
 // scattered batches are small.
 func TestRebuildUsesTheDevice(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	for i, c := range []struct {
 		partitions, batches, size int
 		bytesLimit                bool

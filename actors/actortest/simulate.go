@@ -1,7 +1,6 @@
 package actortest
 
 import (
-	"os"
 	"testing"
 	"testing/cryptotest"
 	"time"
@@ -35,7 +34,7 @@ func Simulate(t *testing.T, seed uint64, brief bool, tell func(string)) (Figures
 func (c *Cluster) vary() {
 	c.Turn()
 	c.Knobs.Schemas = c.Seed%2 == 1
-	if c.Seed%6 == 1 || os.Getenv("CHRONIK_SIM_DELAY") != "" {
+	if c.Seed%6 == 1 {
 		c.Knobs.Delay = time.Duration(1+c.Seed%4) * time.Second
 	}
 	if c.Seed%4 != 0 {
@@ -47,7 +46,7 @@ func (c *Cluster) vary() {
 	if c.Seed%7 == 2 || c.Seed%7 == 3 {
 		c.TakeBackups()
 	}
-	if c.Seed%7 == 6 || c.Seed%14 == 5 || os.Getenv("CHRONIK_SIM_TABLES") != "" {
+	if c.Seed%7 == 6 || c.Seed%14 == 5 {
 		c.UseTables()
 	}
 }

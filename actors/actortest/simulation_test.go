@@ -38,34 +38,24 @@ func TestSimulationFindsSkippedSync(t *testing.T) {
 	t.Fatal("50 seeds did not notice that nothing was synced")
 }
 
-// TestSimulation runs CHRONIK_SIM_SEEDS seeds (3) from CHRONIK_SIM_FIRST (1) on. Every 20th runs twice: the same seed must
-// give the same trace.
+// TestSimulation runs every 20th seed twice: the same seed must give the same trace.
 func TestSimulation(t *testing.T) {
-	number := func(name string, def int) int {
-		if n, err := strconv.Atoi(os.Getenv(name)); err == nil {
-			return n
-		}
-		return def
-	}
-	first, seeds := number("CHRONIK_SIM_FIRST", 1), number("CHRONIK_SIM_SEEDS", 3)
 	var tell func(string)
 	if os.Getenv("CHRONIK_SIM_TELL") != "" {
 		tell = func(line string) { t.Log(line) }
 	}
 	var sum Figures
-	began := time.Now()
-	for i := range seeds {
-		t.Run(strconv.Itoa(first+i), func(t *testing.T) {
-			twice := i%20 == 0
-			x, hash := simulate(t, uint64(first+i), !twice, tell)
-			if twice {
-				if _, again := simulate(t, uint64(first+i), false, nil); again != hash {
-					t.Fatalf("the second run of the seed has the trace %x, the first %x", again, hash)
-				}
+	began, first := time.Now(), suite.Seed(t)
+	seeds := suite.Seeds(t, 3, 200, func(t *testing.T, seed uint64) {
+		twice := (seed-first)%20 == 0
+		x, hash := simulate(t, seed, !twice, tell)
+		if twice {
+			if _, again := simulate(t, seed, false, nil); again != hash {
+				t.Fatalf("the second run of the seed has the trace %x, the first %x", again, hash)
 			}
-			sum.Add(x)
-		})
-	}
+		}
+		sum.Add(x)
+	})
 	if missing := sum.Missing(); seeds >= 20 && len(missing) > 0 {
 		t.Errorf("in %d seeds this never happened: %v", seeds, missing)
 	}
@@ -103,53 +93,47 @@ func TestSeedsThatFoundSomething(t *testing.T) {
 // lose their disks are voters of the metadata log.
 func TestSimulationWipes(t *testing.T) {
 	suite.Require(t, suite.Integration)
-	seeds := suite.Size[uint64](t, 4, 12)
-	if n, err := strconv.ParseUint(os.Getenv("CHRONIK_SIM_WIPES"), 10, 64); err == nil {
-		seeds = n
-	}
 	total := 0
-	for seed := uint64(1); seed <= seeds; seed++ {
-		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
-			c := NewCluster(seed, []int{3, 3, 5}[seed%3])
-			cryptotest.SetGlobalRandom(t, c.Seed)
-			if seed%4 >= 2 {
-				c.Tier()
-				defer c.EndJobs()
-			}
-			inv := Watch(c)
-			for _, n := range c.Nodes {
-				n.Start()
-			}
-			var w *Workload
-			var x *Wiper
-			c.NewClient("admin").CreateTopic("t", partitions, 3, func() { w = NewWorkload(c, "t", partitions, 2); w.KeepThree(); x = NewWiper(w) })
-			if !c.RunUntil(30*time.Second, func() bool { return w != nil && w.Acked > 20 }) {
-				t.Fatal("the cluster did not begin to work")
-			}
-			var f *Faults
-			if seed%2 == 0 { // else nothing but wipes
-				f = NewFaults(c)
-			}
-			if !c.RunUntil(20*time.Minute, func() bool { return x.Wipes >= 6 }) && c.Violation == nil {
-				c.Fail("%d wipes; %s", x.Wipes, x.Redundant())
-			}
-			if f != nil {
-				f.Stop()
-			}
-			w.Stop()
-			for _, n := range c.Nodes {
-				n.Start()
-			}
-			if c.Violation == nil && !c.RunUntil(2*time.Minute, func() bool { return w.Settled() && x.Redundant() == "" }) {
-				c.Fail("two minutes after everything was repaired: %v; %s", w.Stuck(), x.Redundant())
-			}
-			w.Verify()
-			if c.Violation != nil {
-				t.Fatal(c.Violation)
-			}
-			total += x.Wipes
-			_ = inv
-		})
-	}
+	suite.Seeds(t, 4, 12, func(t *testing.T, seed uint64) {
+		c := NewCluster(seed, []int{3, 3, 5}[seed%3])
+		cryptotest.SetGlobalRandom(t, c.Seed)
+		if seed%4 >= 2 {
+			c.Tier()
+			defer c.EndJobs()
+		}
+		inv := Watch(c)
+		for _, n := range c.Nodes {
+			n.Start()
+		}
+		var w *Workload
+		var x *Wiper
+		c.NewClient("admin").CreateTopic("t", partitions, 3, func() { w = NewWorkload(c, "t", partitions, 2); w.KeepThree(); x = NewWiper(w) })
+		if !c.RunUntil(30*time.Second, func() bool { return w != nil && w.Acked > 20 }) {
+			t.Fatal("the cluster did not begin to work")
+		}
+		var f *Faults
+		if seed%2 == 0 { // else nothing but wipes
+			f = NewFaults(c)
+		}
+		if !c.RunUntil(20*time.Minute, func() bool { return x.Wipes >= 6 }) && c.Violation == nil {
+			c.Fail("%d wipes; %s", x.Wipes, x.Redundant())
+		}
+		if f != nil {
+			f.Stop()
+		}
+		w.Stop()
+		for _, n := range c.Nodes {
+			n.Start()
+		}
+		if c.Violation == nil && !c.RunUntil(2*time.Minute, func() bool { return w.Settled() && x.Redundant() == "" }) {
+			c.Fail("two minutes after everything was repaired: %v; %s", w.Stuck(), x.Redundant())
+		}
+		w.Verify()
+		if c.Violation != nil {
+			t.Fatal(c.Violation)
+		}
+		total += x.Wipes
+		_ = inv
+	})
 	t.Logf("%d disks lost", total)
 }

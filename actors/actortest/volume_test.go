@@ -116,7 +116,7 @@ func (l *steadyLoad) replay(client *Client, wanted []kmsg.FetchRequestTopicParti
 
 // All times are virtual, so the results do not depend on the machine.
 func TestProducersKeepTheirRateBesideAReplay(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	const rate, seconds = 50_000_000, 8
 	for _, batchBytes := range []int{4 << 10, 16 << 10, 256 << 10} {
 		t.Run(fmt.Sprint(batchBytes), func(t *testing.T) {

@@ -54,7 +54,7 @@
 // also a case in group/refuse.go. Then, for both:
 //
 //  1. Add requests to testdata/wire/AREA.json (testdata/java/GoldenCapture.java lists the fields), and record
-//     Apache Kafka's responses with `task goldens:capture`. `task goldens` compares.
+//     Apache Kafka's responses with `task goldens:capture`. TestGoldens compares.
 //  2. Name the tests with real clients in heldBy of cmd/internal/e2e/wire/api_table_test.go.
-//  3. Write the manual's table with CHRONIK_README=1 go test -tags e2e -run TestAPITable ./cmd/internal/e2e/wire.
+//  3. Write the manual's table with go test -tags e2e ./cmd/internal/e2e/wire -run TestAPITable -update.
 package api

@@ -137,7 +137,7 @@ func TestGroupsAndTransactionalIDsAreLimited(t *testing.T) {
 }
 
 func TestOverfullNodeStartsAndRecovers(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	dir := t.TempDir()
 	l := startLimited(t, dir, 1, 256)

@@ -109,6 +109,7 @@ func TestFrames(t *testing.T) {
 // that reads nothing is disconnected.
 func TestSlowReader(t *testing.T) {
 	suite.Require(t, suite.Extended) // a pause of this process looks like a stalled peer
+	suite.Alone(t)
 	near, far := connect(t)
 	in := &taken{s: near, frames: make(chan []byte, 1), closed: make(chan error, 1)}
 	out, c := near.(*socket).c.(*net.TCPConn), far.(*socket).c.(*net.TCPConn)

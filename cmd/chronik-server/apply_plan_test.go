@@ -276,7 +276,7 @@ func TestApplyShowsWhatItDeletes(t *testing.T) {
 }
 
 func TestApplyToAPrimaryAndItsStandby(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Chdir(t.TempDir())
 	primary, standby := linkSide{t, startNode(t)}, linkSide{t, startNode(t)}
 	primary.file("users: [{name: copied, password_env: PATH}]\nacls: [{principal: 'User:copied', operations: read, group: g}]\n" +

@@ -128,7 +128,7 @@ func TestRescueUsageErrors(t *testing.T) {
 }
 
 func TestRescueKeepsTransactionsWhole(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	var marker, long, aborted *kgo.Client
 	old, next := split(t, []string{"a --partitions 1", "b --partitions 1 --config cleanup.policy=compact", "c --partitions 1"}, func(old linkSide) {
 		old.must(old.begin("marker", "a=copied", "c=copied").EndTransaction(t.Context(), kgo.TryCommit))
@@ -221,7 +221,7 @@ func TestRescueIsExactAndResumes(t *testing.T) {
 }
 
 func TestRescueOfAWholeTopic(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	old, next := split(t, []string{"t --partitions 2"}, func(old linkSide) { old.send(old.client(), "t=first") })
 	next.takeOver()
 	old.must(old.client().ProduceSync(t.Context(), &kgo.Record{Topic: "t", Partition: 1, Value: []byte("second")}).FirstErr())
@@ -242,7 +242,7 @@ func TestRescueOfAWholeTopic(t *testing.T) {
 }
 
 func TestRescueIncludesRecordsThatAreNotDue(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	old, next := split(t, []string{"t --config delivery.delay.ms=3600000"}, func(old linkSide) { old.send(old.client(), "t=copied") })
 	next.ok("link verify dr")
 	next.takeOver()
@@ -255,7 +255,7 @@ func TestRescueIncludesRecordsThatAreNotDue(t *testing.T) {
 }
 
 func TestRescueDuringADrillReachesThePrimary(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	old, next := split(t, []string{"t --partitions 1"}, func(linkSide) {})
 	next.takeOver()
 	old.send(old.client(), "t=lost")
@@ -280,7 +280,7 @@ func (s linkSide) register(subject, name, field, fieldType string, refs ...schem
 }
 
 func TestRescueCarriesSchemas(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	const validated = " --partitions 1 --config confluent.value.schema.validation=true --config schema.validation.level=payload"
 	subjects := []string{"t-value", ":.ctx:scoped-value", "header-value"}
 	old, next := split(t, []string{"t" + validated, "scoped" + validated + " --config confluent.schema.validation.context.name=.ctx",

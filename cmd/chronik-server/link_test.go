@@ -172,7 +172,7 @@ func TestOrphanCommands(t *testing.T) {
 }
 
 func TestDrillCommandsAskFirst(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	source, here := linkSide{t, startNode(t)}, linkSide{t, startNode(t)}
 	source.ok("topic create --partitions 1 orders")
 	here.ok("link create dr --source " + source.addr)

@@ -111,7 +111,7 @@ func (f onWrite) Write(p []byte) (int, error) {
 }
 
 func TestEraseOutlastsItsBootstrapServer(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Nodes: 3, ObjectStore: "file://" + t.TempDir()})
 	if err != nil {
 		t.Fatal(err)

@@ -15,7 +15,7 @@ import (
 
 // TestTableMovesToObjectStore: a standalone node takes the table along from its data directory, and backs it up.
 func TestTableMovesToObjectStore(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Run("whole", func(t *testing.T) { testTableMove(t, nil) })
 	t.Run("metadata missing", func(t *testing.T) { testTableMove(t, os.Remove) })
 	t.Run("metadata corrupt", func(t *testing.T) {

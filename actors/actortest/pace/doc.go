@@ -6,7 +6,7 @@
 // iteration of a loop, or an element handed to copy, append or a linear function of slices and maps; sorting takes
 // n log n. Work in other packages is not counted.
 //
-//	CHRONIK_SUITE=integration go test -v ./actors/actortest/pace
+//	CHRONIK_SUITE=all go test -v ./actors/actortest/pace
 //
 // prints each count. The order of maps can move a count a little, so leave room in a limit, and plant the mistake
 // once to see that it takes more.

@@ -15,8 +15,8 @@ import (
 	"chronik/actors/actortest/suite"
 )
 
-// TestGuards runs every test that calls Check, on code that counts its steps. CHRONIK_PACE_ONLY limits it to the
-// packages in and below a directory, which saves compiling the others again.
+// TestGuards runs every test that calls Check, on code that counts its steps. CI keeps to the groups,
+// which saves compiling the other packages again.
 func TestGuards(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	dir := t.TempDir()
@@ -30,7 +30,7 @@ func TestGuards(t *testing.T) {
 	sources := moduleSources(t)
 	var tests, packages []string
 	for path, source := range sources {
-		if !strings.Contains(path, os.Getenv("CHRONIK_PACE_ONLY")+"/") {
+		if !strings.Contains(path, suite.Size(t, "actors/group/", "")) {
 			continue
 		}
 		for function := range strings.SplitSeq(source, "\nfunc ") {

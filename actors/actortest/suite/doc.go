@@ -10,5 +10,5 @@
 //
 //  1. A test belongs to one suite, so running each suite once runs every test.
 //  2. An unknown name in CHRONIK_SUITE fails the tests; it never skips them silently.
-//  3. The quick and integration suites never pass or fail on a measured time (see Timed).
+//  3. The quick and integration suites never pass or fail on a measured time (see Timed), and their seeds are fixed.
 package suite

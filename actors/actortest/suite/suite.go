@@ -45,20 +45,26 @@ func Selected(t testing.TB, name Name) bool {
 	return slices.Contains(names, name)
 }
 
-// Size returns full if the Extended suite is selected, and short otherwise.
-func Size[T any](t testing.TB, short, full T) T {
-	t.Helper()
-	if Selected(t, Extended) {
-		return full
-	}
-	return short
-}
-
 // Timed reports whether a test may fail on a measured time or rate. It may not in the suites that CI runs,
 // whose verdict must not depend on how busy the machine is.
 func Timed(t testing.TB) bool {
 	t.Helper()
-	return Selected(t, Extended) || Selected(t, Benchmark)
+	return Full(t) || Selected(t, Benchmark)
+}
+
+// Alone marks a test whose times or memory can be judged only on an idle machine; `task verify` runs nothing beside
+// it. While times are not judged, the test runs in parallel.
+func Alone(t *testing.T) {
+	t.Helper()
+	if !Timed(t) {
+		t.Parallel()
+		return
+	}
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log("this test needs the machine alone; run it with go test -p 1, and nothing beside it")
+		}
+	})
 }
 
 func parse(value string) ([]Name, error) {

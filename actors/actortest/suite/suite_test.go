@@ -1,7 +1,10 @@
 package suite
 
 import (
+	"os"
+	"os/exec"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -34,5 +37,20 @@ func TestRequireSkipsOtherSuites(t *testing.T) {
 	}
 	if !slices.Equal(ran, []Name{Integration}) {
 		t.Errorf("suites that ran: %v; want only integration", ran)
+	}
+}
+
+func TestPanicFailsOnlyItsSeed(t *testing.T) {
+	if os.Getenv("CHRONIK_SEED") == "41" {
+		Seeds(t, 2, 2, func(_ *testing.T, seed uint64) { _ = []int{}[:42-seed] })
+		return
+	}
+	cmd := exec.Command(os.Args[0], "-test.v", "-test.run", t.Name())
+	cmd.Env = append(os.Environ(), "CHRONIK_SEED=41", "CHRONIK_COUNT=")
+	out, err := cmd.Output()
+	for _, want := range []string{"FAIL: " + t.Name() + "/41", "repeat with CHRONIK_SEED=41 ", "PASS: " + t.Name() + "/42"} {
+		if err == nil || !strings.Contains(string(out), want) {
+			t.Fatalf("want a failure with %q; got %v:\n%s", want, err, out)
+		}
 	}
 }

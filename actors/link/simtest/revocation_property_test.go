@@ -3,13 +3,12 @@ package simtest
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
 	"chronik/actors/actortest"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -109,12 +108,8 @@ func (s *site) changeRoles(random *rand.Rand) {
 // TestRandomRevocations changes the roles of two clusters at random, while each grants and revokes the rights of its own users.
 // Rights that were revoked on a cluster with a writable topic never return there, and granted rights are not lost. The exception is
 // a right that is granted again on a cluster that has been a standby: its link may still own the right, and follow the earlier removal.
-// CHRONIK_SIM_REVOCATIONS sets the number of seeds.
 func TestRandomRevocations(t *testing.T) {
-	seeds, _ := strconv.Atoi(os.Getenv("CHRONIK_SIM_REVOCATIONS")) // 0 if it is not set
-	for seed := range max(seeds, 8) {
-		t.Run(strconv.Itoa(seed), func(t *testing.T) { randomRevocations(t, rand.New(rand.NewPCG(uint64(seed), 0))) })
-	}
+	suite.Seeds(t, 8, 40, func(t *testing.T, seed uint64) { randomRevocations(t, rand.New(rand.NewPCG(seed-1, 0))) })
 }
 
 func randomRevocations(t *testing.T, random *rand.Rand) {

@@ -41,7 +41,7 @@ func TestInSyncAfterShortRestart(t *testing.T) {
 
 // Slow commits keep the pace of copies at 4 MiB/s, while producers write 6 MB/s.
 func TestInSyncWithProducersFasterThanCopies(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	b := newBench(t, rig.Options{Nodes: 3, FlushBytes: 1 << 20, KeepBytes: 2 << 20})
 	l, f := b.leader(), b.follower()
 	f.Crash(0)

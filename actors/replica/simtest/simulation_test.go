@@ -1,7 +1,6 @@
 package simtest
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"testing"
@@ -10,14 +9,13 @@ import (
 	"chronik/actors"
 	"chronik/actors/actortest"
 	"chronik/actors/actortest/rig"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
 )
-
-var seeds = flag.Int("seeds", 20, "how many seeds TestSimulation runs")
 
 // history is what must hold at every step: what is committed stays, offsets are dense, and what is acknowledged is
 // committed at its offset. Election safety and equality of applied entries are the rig's own invariants.
@@ -370,22 +368,20 @@ func (h *history) verify() {
 // leaders that change.
 func TestSimulation(t *testing.T) {
 	var sum outcome
-	for seed := range uint64(*seeds) {
-		t.Run(fmt.Sprint(seed+1), func(t *testing.T) {
-			seedRandom(t, seed+1)
-			x, err := simulate(t, seed+1, rig.Options{})
-			if err != nil {
-				t.Fatal(err)
+	suite.Seeds(t, 20, 20, func(t *testing.T, seed uint64) {
+		seedRandom(t, seed)
+		x, err := simulate(t, seed, rig.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if seed%10 == 1 {
+			seedRandom(t, seed)
+			if y, _ := simulate(t, seed, rig.Options{}); y != x {
+				t.Fatalf("the second run of the seed is %+v, the first was %+v", y, x)
 			}
-			if seed%10 == 0 {
-				seedRandom(t, seed+1)
-				if y, _ := simulate(t, seed+1, rig.Options{}); y != x {
-					t.Fatalf("the second run of the seed is %+v, the first was %+v", y, x)
-				}
-			}
-			sum.acked, sum.read, sum.crashes, sum.elections = sum.acked+x.acked, sum.read+x.read, sum.crashes+x.crashes, sum.elections+x.elections
-		})
-	}
+		}
+		sum.acked, sum.read, sum.crashes, sum.elections = sum.acked+x.acked, sum.read+x.read, sum.crashes+x.crashes, sum.elections+x.elections
+	})
 	t.Logf("%d records acknowledged, %d read, %d crashes, %d leaders elected", sum.acked, sum.read, sum.crashes, sum.elections)
 }
 

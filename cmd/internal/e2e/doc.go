@@ -23,7 +23,7 @@
 //	reserve.go         keeps test processes off each other's ports, subnets and build outputs
 //	harness.go         starts, kills and stops nodes, waits for their log lines
 //	command_line.go    runs the server's client commands
-//	sizes.go           deadlines, repetitions and seeds, which depend on the suite
+//	sizes.go           deadlines, which depend on the suite
 //	metrics.go         reads what nodes show over HTTP
 //	java.go            runs the official Java tools
 //	kafka.go           starts Apache Kafka for comparison

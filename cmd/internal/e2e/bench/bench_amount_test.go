@@ -12,7 +12,7 @@ import (
 
 // TestLoadToolFixedAmount checks that chronik-bench reads back exactly the bytes that it says it produced.
 func TestLoadToolFixedAmount(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	bench, n := e2e.BenchBinary(t), e2e.StartStandalone(t)
 	run := func(line string) (e2e.Figures, error) {

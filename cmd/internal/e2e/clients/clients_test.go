@@ -102,7 +102,7 @@ func TestKcat(t *testing.T) {
 
 // TestJavaTools walks through the console tools as the README's quick start does.
 func TestJavaTools(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	addr := target(t)
 	run := func(in, tool string, args ...string) string {

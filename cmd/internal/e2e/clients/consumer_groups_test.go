@@ -130,7 +130,7 @@ func offsetsRise(t *testing.T, addrs []string, group string) (stop func()) {
 // They must continue within the time of a failover, everything must be consumed, and no committed offset may
 // decrease.
 func TestConsumerProtocolFailover(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	e2e.Classpath(t)
 	c := e2e.StartCluster(t, 3)
@@ -232,7 +232,7 @@ func committed(t *testing.T, addrs []string, group string) (sum int64) {
 // back, one member at a time, under load. The group must change its type twice, everything must be consumed,
 // and no committed offset may decrease.
 func TestOnlineUpgrade(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	strategies := []string{"CooperativeStickyAssignor", "RangeAssignor"}
 	for _, strategy := range suite.Size(t, strategies[:1], strategies) {

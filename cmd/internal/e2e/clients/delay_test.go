@@ -21,7 +21,7 @@ import (
 // TestDelayedTopic reads a topic with delivery.delay.ms with unchanged Java and librdkafka consumers.
 func TestDelayedTopic(t *testing.T) {
 	suite.Require(t, suite.Integration)
-	t.Parallel()
+	suite.Alone(t)
 	e2e.Needs(t, "kcat")
 	const delay = 2 * time.Second
 	addr := e2e.StartStandalone(t).Addr

@@ -20,6 +20,7 @@ import (
 // seconds of the start, since its log is compacted, and that no committed offset is lost.
 func TestCoordinatorLoad(t *testing.T) {
 	suite.Require(t, suite.Extended)
+	suite.Alone(t)
 	const partitions, rounds = 500, 2000
 	n := e2e.StartStandalone(t, "--config", e2e.ConfigFile(t, "offsets.topic.num.partitions=1"))
 	cl := e2e.Client(t, []string{n.Addr}, kgo.MaxVersions(kversion.V3_0_0())) // topics by name

@@ -208,7 +208,7 @@ func throughTopics(t *testing.T, c *e2e.Cluster, written []serdeRequest) (stored
 
 // TestOutsideRegistryTopic uses _schemas as Confluent's registry and Karapace do, while ours is in use.
 func TestOutsideRegistryTopic(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	e2e.Needs(t, "curl")
 	n := e2e.StartStandalone(t)

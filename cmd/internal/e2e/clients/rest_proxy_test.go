@@ -405,7 +405,7 @@ func TestRESTProxyBeforeUpgrade(t *testing.T) {
 
 // TestRESTProxyFailover kills a leader under load, and then the quorum.
 func TestRESTProxyFailover(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	cluster := e2e.StartCluster(t, 3, "--rest-proxy")
 	e2e.CreateTopic(t, cluster.Addrs(), "t", 1, 3, nil)

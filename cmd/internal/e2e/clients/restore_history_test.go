@@ -32,10 +32,10 @@ type takenPoint struct {
 // once, while restore points are taken and nodes are killed. The cluster is destroyed and restored, with another kill,
 // and the copy is finished. What was acknowledged before the point is there, and every input has one copy.
 func TestRestoreExactlyOnce(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	const from, to = "w-franz", "c-franz"
-	s3, random := e2e.StartS3(t), rand.New(rand.NewPCG(e2e.FaultSeed(t), 0))
+	s3, random := e2e.StartS3(t), rand.New(rand.NewPCG(suite.Seed(t), 0))
 	config := e2e.ConfigFile(t, "group.initial.rebalance.delay.ms=0", "group.min.session.timeout.ms=1000",
 		"offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3",
 		"remote.log.manager.task.interval.ms=200")

@@ -34,7 +34,7 @@ while True:
 
 // TestShareBackoff runs unchanged share consumers that release every record.
 func TestShareBackoff(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	t.Run("Java", func(t *testing.T) {
 		checkBackoff(t, func(addr string) *e2e.Process {

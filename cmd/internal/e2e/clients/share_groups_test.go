@@ -115,7 +115,7 @@ var recordOffset = regexp.MustCompile(`"offset":(\d+)`)
 // while two other members share that partition. Every record must be delivered and finally acknowledged, and
 // the group's start offset must never decrease.
 func TestShareGroupKill(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	e2e.Classpath(t)
 	c := e2e.StartCluster(t, 3)

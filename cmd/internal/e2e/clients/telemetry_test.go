@@ -20,7 +20,7 @@ import (
 // TestClientTelemetry creates a subscription with kafka-client-metrics. Clients of three kinds must push
 // their metrics, and the node must show them. When the subscription is deleted, they must stop.
 func TestClientTelemetry(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	n := e2e.StartStandalone(t)
 	e2e.CreateTopic(t, []string{n.Addr}, "measured", 2, 1, nil)

@@ -82,7 +82,7 @@ func TestTransactionalCopy(t *testing.T) {
 
 // TestTransactionTools checks that kafka-transactions lists, describes and aborts open transactions.
 func TestTransactionTools(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	e2e.Classpath(t)
 	n := e2e.StartStandalone(t)

@@ -29,7 +29,7 @@ import (
 // leaders. The checker must find nothing: no aborted or torn transaction that was read, no read before the
 // commit was requested, and no record that was copied twice or not at all.
 func TestTransactionsHistory(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	e2e.Classpath(t)
 	e2e.Needs(t, "python3")

@@ -40,7 +40,7 @@ func startTable(t *testing.T, addrs []string, topic string, keys, size int) *tab
 	l := &tableLoad{cl: e2e.Client(t, addrs, kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(time.Millisecond)), acked: map[string]int{}, sent: map[string]int{}, gone: map[string]bool{},
 		stop: cancel, ended: make(chan struct{})}
 	t.Cleanup(l.cl.Close)
-	rng := rand.New(rand.NewPCG(e2e.FaultSeed(t), 1))
+	rng := rand.New(rand.NewPCG(suite.Seed(t), 1))
 	pad := strings.Repeat("x", size)
 	go func() {
 		defer close(l.ended)
@@ -153,7 +153,7 @@ func (l *tableLoad) verify(t *testing.T, records []*kgo.Record) {
 // acknowledged value of each key and little else. The official tools, librdkafka and franz-go must be able to
 // read it in spite of the gaps.
 func TestCompactedTopic(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	c := e2e.StartCluster(t, 3, "--config", e2e.ConfigFile(t, "log.cleaner.backoff.ms=300"))
 	if out, err := e2e.Java(t, time.Minute, "", "kafka-topics", "--bootstrap-server", c.Bootstrap(), "--create", "--topic", "table", "--partitions", "1", "--replication-factor", "3",

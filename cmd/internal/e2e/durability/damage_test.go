@@ -65,7 +65,7 @@ func flip(t testing.TB, name string) {
 // node, and truncates and removes files of the latter, all under load. No consumer may read wrong data.
 // Scrubbing must find and repair everything, and finally all disks must verify and have the same data.
 func TestDamagedSegments(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	c := e2e.StartCluster(t, 3)
 	e2e.CreateTopic(t, c.Addrs(), "rot", 1, 3, map[string]*string{"segment.bytes": kadm.StringPtr("1048576")})

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -24,13 +23,10 @@ import (
 
 // TestFailpoints kills a node at each failpoint, once the leader of a partition and once a follower, under
 // load, while topics are created and deleted and segments are written and deleted. Everything acknowledged
-// must be there afterwards. CHRONIK_FAILPOINTS is how often each point is tried on each (1).
+// must be there afterwards. CHRONIK_COUNT is how often each point is tried on each (1).
 func TestFailpoints(t *testing.T) {
 	suite.Require(t, suite.Extended)
-	rounds := 1
-	if s := os.Getenv("CHRONIK_FAILPOINTS"); s != "" {
-		rounds, _ = strconv.Atoi(s)
-	}
+	rounds := suite.Count(t, 1, 1)
 	program := withFailpoints(t)
 	c := e2e.NewCluster(t, 3, "--file-metadata", "--config", e2e.ConfigFile(t, "log.cleaner.backoff.ms=100"))
 	for i, n := range c.Nodes {

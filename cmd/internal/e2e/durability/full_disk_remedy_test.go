@@ -22,7 +22,7 @@ import (
 
 // TestFullDiskRemedies follows each remedy with default settings. On the larger disk, the records are in the log's files.
 func TestFullDiskRemedies(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	trim := &kmsg.DeleteRecordsRequest{TimeoutMillis: 9000, Topics: []kmsg.DeleteRecordsRequestTopic{
 		{Topic: "full", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: -1}}}}}
@@ -33,10 +33,7 @@ func TestFullDiskRemedies(t *testing.T) {
 	t.Run("trim", func(t *testing.T) { remedyFullDisk(t, "700m", 1, trim) })
 	t.Run("retention", func(t *testing.T) { remedyFullDisk(t, "700m", 0, retention) })
 	t.Run("delete", func(t *testing.T) { remedyFullDisk(t, "1600m", 0, remove) })
-	t.Run("restarts", func(t *testing.T) {
-		suite.Require(t, suite.Extended)
-		remedyFullDisk(t, "700m", 12, trim)
-	})
+	t.Run("restarts", func(t *testing.T) { remedyFullDisk(t, "700m", 12, trim) })
 }
 
 func remedyFullDisk(t *testing.T, size string, restarts int, remedy kmsg.Request) {

@@ -19,7 +19,7 @@ import (
 // TestIndexesRebuilt deletes and damages indexes of segments while a node is down. It must start, rebuild
 // them, and serve every record by offset and by time.
 func TestIndexesRebuilt(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	n := e2e.StartStandalone(t)
 	set := func(s string) *string { return &s }

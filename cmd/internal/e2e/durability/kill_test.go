@@ -15,12 +15,12 @@ import (
 
 // TestKillNine kills nodes of a cluster with kill -9 at random moments under load, and restarts them at once.
 // At the end it compares everything that was acknowledged, including changes of topics, with what is there.
-// CHRONIK_KILLS is the number of cycles (10 or 60): at least a third hit a leader, a sixth two nodes at once, and a
+// CHRONIK_COUNT is the number of cycles (10 or 60): at least a third hit a leader, a sixth two nodes at once, and a
 // tenth all.
 func TestKillNine(t *testing.T) {
 	suite.Require(t, suite.Integration)
-	e2e.ParallelUnlessTimed(t)
-	cycles, seed := e2e.Repetitions(t, "CHRONIK_KILLS", 10, 60), e2e.FaultSeed(t)
+	suite.Alone(t)
+	cycles, seed := suite.Count(t, 10, 60), suite.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 1))
 	c := e2e.StartCluster(t, 3)
 	e2e.CreateTopic(t, c.Addrs(), "kills", 6, 3, nil)
@@ -87,7 +87,7 @@ func TestStandaloneKillNine(t *testing.T) {
 	n := e2e.StartStandalone(t)
 	e2e.CreateTopic(t, []string{n.Addr}, "kills", 4, 1, nil)
 	load := e2e.StartLoad(t, []string{n.Addr}, "kills", 4, 250)
-	rng := rand.New(rand.NewPCG(e2e.FaultSeed(t), 2))
+	rng := rand.New(rand.NewPCG(suite.Seed(t), 2))
 	for range 8 {
 		load.AwaitMore(t, int64(100+rng.IntN(700)), 30*time.Second)
 		n.Kill()

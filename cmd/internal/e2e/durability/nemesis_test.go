@@ -133,14 +133,14 @@ func (w *world) heal(t testing.TB, victim int, n *nemesis) {
 
 // TestNemesis injects faults of every kind into the network and the processes of a cluster under load. While
 // one of three nodes has a fault, records must still be acknowledged; soon after it, every partition must
-// acknowledge again. At the end the checker must find nothing. CHRONIK_NEMESIS is the number of runs (1 or 4),
+// acknowledge again. At the end the checker must find nothing. CHRONIK_COUNT is the number of runs (1 or 4),
 // each with four kinds of faults.
 func TestNemesis(t *testing.T) {
-	suite.Require(t, suite.Integration)
-	e2e.ParallelUnlessTimed(t)
-	runs := e2e.Repetitions(t, "CHRONIK_NEMESIS", 1, 4)
+	suite.Require(t, suite.Extended)
+	suite.Alone(t)
+	runs := suite.Count(t, 1, 4)
 	const each = 4 // faults in a run
-	seed := e2e.FaultSeed(t)
+	seed := suite.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 5))
 	program := withFailpoints(t) // for the clock
 	var order []int

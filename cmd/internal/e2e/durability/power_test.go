@@ -20,11 +20,11 @@ import (
 )
 
 // TestPowerCuts simulates power failures of one, two or all nodes of a cluster at once, under load. Unsynced
-// data is lost, but everything acknowledged must be there. CHRONIK_POWER_CUTS is the number of cycles (2 or 10).
+// data is lost, but everything acknowledged must be there. CHRONIK_COUNT is the number of cycles (2 or 10).
 func TestPowerCuts(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
-	cycles, seed := e2e.Repetitions(t, "CHRONIK_POWER_CUTS", 2, 10), e2e.FaultSeed(t)
+	cycles, seed := suite.Count(t, 2, 10), suite.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 3))
 	c := e2e.NewCluster(t, 3)
 	disks := make([]*e2e.Disk, 3)

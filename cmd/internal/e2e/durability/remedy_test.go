@@ -50,7 +50,7 @@ func TestRefusalsNameTheRemedy(t *testing.T) {
 
 // TestLostLogIsRefusedAndRepaired follows the remedy for a lost newest file.
 func TestLostLogIsRefusedAndRepaired(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	n := e2e.StartStandalone(t)
 	e2e.CreateTopic(t, []string{n.Addr}, "t", 1, 1, nil)

@@ -34,7 +34,7 @@ func eachFile(dir string, visit func(name string, info fs.FileInfo)) {
 // TestSharedFiles writes two topics into the same files of the log, and deletes one. The other must be whole in a copy
 // of the directory, and after its batches were drained. The full form waits until no file has a deleted record.
 func TestSharedFiles(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	const size, records, doomed = 128 << 10, 800, 6 // doomed: records of the deleted topic for each of the other
 	n := e2e.StartStandalone(t)
@@ -78,7 +78,7 @@ func TestSharedFiles(t *testing.T) {
 		return nil
 	})
 	whole(n)
-	if suite.Selected(t, suite.Extended) {
+	if suite.Full(t) {
 		began := time.Now()
 		e2e.Eventually(t, 3*time.Minute, "the deleted records to leave the disk", func() (err error) {
 			eachFile(n.Dir, func(name string, _ fs.FileInfo) {

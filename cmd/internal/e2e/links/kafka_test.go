@@ -36,6 +36,9 @@ func migrate(t *testing.T, source e2e.KafkaSource) {
 	chronik := e2e.StartCluster(t, 3, "--config", chronikConfig(t))
 	kafka := source.Start(t)
 	t.Run("bytes", func(t *testing.T) { mirrorBytes(newClusters(t, kafka, chronik), source.Version) })
+	if !suite.Selected(t, suite.Extended) {
+		return
+	}
 	t.Run("streams", func(t *testing.T) { moveStreams(newClusters(t, kafka, chronik)) })
 	// This one is last, since the nodes that it restarts end with it.
 	t.Run("applications", func(t *testing.T) { moveApplications(newClusters(t, kafka, chronik)) })

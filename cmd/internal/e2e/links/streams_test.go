@@ -43,7 +43,7 @@ func moveStreams(c *clusters) {
 	run(c.source, func() {
 		const repartition = "word-count-words-repartition"
 		c.awaitEqual(repartition)
-		if suite.Selected(c, suite.Extended) {
+		if suite.Full(c) {
 			pauseUntilPurged(c, repartition, func() {
 				feed(c.source)
 				e2e.AwaitCounts(c, c.source.Addrs, want, 2*deadline)

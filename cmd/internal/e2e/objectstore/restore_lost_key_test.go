@@ -15,7 +15,7 @@ import (
 
 // TestRestoreWithLostKey: the config file names a key that is gone. On request, all but the credentials comes back.
 func TestRestoreWithLostKey(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	dir := t.TempDir()
 	key, source := filepath.Join(dir, "key"), "file://"+filepath.Join(dir, "lost")

@@ -33,7 +33,7 @@ type tieredLog struct {
 var tieredKey = regexp.MustCompile(`(committed|aborted)\d+`)
 
 func TestReadingTieredTopic(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	e2e.Needs(t, "kcat")
 	l := &tieredLog{proxy: e2e.StartS3(t).Proxy(t)}

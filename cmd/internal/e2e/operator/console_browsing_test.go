@@ -26,7 +26,7 @@ import (
 
 // TestConsoleBrowsing has what needs no cluster: the keyboard, long lists, marks, all group types and the modes.
 func TestConsoleBrowsing(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	b := openBrowser(t)
 	n := e2e.StartStandalone(t, "--config", pki.File(t, []byte("offsets.topic.num.partitions=1\n"+

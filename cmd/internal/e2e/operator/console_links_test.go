@@ -13,7 +13,7 @@ import (
 )
 
 func TestConsoleLinks(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	b, source, n := openBrowser(t), e2e.StartStandalone(t), e2e.StartStandalone(t)
 	run := func(at *e2e.Node, args ...string) {

@@ -17,7 +17,7 @@ import (
 
 // TestConsoleRetries sets up a share group, lets one record wait and one fail, and sends that one again.
 func TestConsoleRetries(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	b := openBrowser(t)
 	n := e2e.StartStandalone(t, "--config", pki.File(t, []byte("offsets.topic.num.partitions=1\n"+

@@ -17,7 +17,7 @@ import (
 
 // TestConsoleSchemas goes through nginx with its default Host header, and without a login.
 func TestConsoleSchemas(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	e2e.Needs(t, "nginx")
 	b, addr := openBrowser(t), fmt.Sprint("127.0.0.1:", e2e.FreePorts(t, 1)[0])

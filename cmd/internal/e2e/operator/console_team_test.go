@@ -100,7 +100,7 @@ func startNginx(t *testing.T, addr string, nodes []*e2e.Node) {
 
 // TestConsoleBehindNginx has three nodes in round robin, and a real OpenID provider.
 func TestConsoleBehindNginx(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	e2e.Needs(t, "nginx")
 	b, addr := openBrowser(t), fmt.Sprint("127.0.0.1:", e2e.FreePorts(t, 1)[0])

@@ -28,8 +28,8 @@ func linesMatching(n *e2e.Node, pattern string) []string {
 
 // TestHealthyClusterLogsNoWarnings starts three nodes one by one, adds a fourth and removes it again.
 func TestHealthyClusterLogsNoWarnings(t *testing.T) {
-	suite.Require(t, suite.Integration)
-	t.Parallel()
+	suite.Require(t, suite.Extended)
+	suite.Alone(t)
 	c := e2e.NewCluster(t, 3)
 	c.Nodes[0].Restart(t)
 	c.Nodes[0].WaitLine(t, `level=INFO msg="cannot connect to peer.*peer=2 .*connection refused`, time.Minute)

@@ -17,7 +17,7 @@ import (
 // TestOperatorSlips starts a cluster from one template. Then an empty node joins with the id of a running one, and
 // a node's volume is rolled back.
 func TestOperatorSlips(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	c := e2e.NewCluster(t, 3)
 	peers := fmt.Sprintf("1@localhost:%d,2@localhost:%d,3@localhost:%d", c.Peer[0], c.Peer[1], c.Peer[2])

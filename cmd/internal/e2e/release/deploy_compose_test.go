@@ -71,7 +71,7 @@ type composeService struct {
 // TestCompose starts a process for each service of a compose file, with its rendered command, variables and published
 // ports. Clients on the host and in another container must both reach every node.
 func TestCompose(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	e2e.Needs(t, "docker-compose")
 	for file, nodes := range map[string]int{"compose.yaml": 1, "compose-cluster.yaml": 3} {

@@ -11,7 +11,7 @@ import (
 )
 
 func TestHelmChartForAzure(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	pod := renderChart(t, `{clusterSecret: {existingSecret: chronik}, objectStore: {url: "az://box/p", account: acct,
 endpoint: "https://blob.test", existingSecret: azure, workloadIdentity: true}}`)["StatefulSet/chronik"].Spec.Template

@@ -129,7 +129,7 @@ func TestHelmChart(t *testing.T) {
 
 // A stopped cluster cannot be drained, so it must start with all its nodes.
 func TestHelmChartScalesFromZero(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	render := func(replicas string) map[string]kubeObject {
 		return renderChart(t, "clusterSecret: {existingSecret: mine}", "--is-upgrade", "--set=replicas="+replicas)
@@ -145,7 +145,7 @@ func TestHelmChartScalesFromZero(t *testing.T) {
 }
 
 func TestHelmChartForProduction(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	r := installChart(t, `tls: {existingSecret: tls}, sasl: {usersSecret: users}, serviceAccount: {create: true},
 racks: {enabled: true}, external: {enabled: true, type: NodePort}, networkPolicy: {enabled: true}, restProxy: {enabled: true},

@@ -17,6 +17,10 @@ import (
 	"chronik/cmd/internal/e2e"
 )
 
+// slowPages take too long for CI.
+var slowPages = []string{"autopilot.md", "cluster-links.md", "disaster-recovery.md", "moving-from-kafka.md", "operations.md",
+	"production.md", "recovery.md", "security.md", "tables.md", "tiered-storage.md"}
+
 // TestManual runs the commands of the README and of each page of the manual, as they are written.
 func TestManual(t *testing.T) {
 	suite.Require(t, suite.Integration)
@@ -30,6 +34,9 @@ func TestManual(t *testing.T) {
 			continue
 		}
 		t.Run(filepath.Base(page), func(t *testing.T) {
+			if slices.Contains(slowPages, filepath.Base(page)) {
+				suite.Require(t, suite.Extended)
+			}
 			t.Parallel()
 			var script strings.Builder
 			for _, s := range steps {

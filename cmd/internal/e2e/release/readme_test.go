@@ -22,7 +22,7 @@ import (
 // TestREADMECluster checks that the three commands in the README form a cluster, started from one directory.
 // Only the ports are replaced by free ones.
 func TestREADMECluster(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	commands := threeCommands(t)
 	dir, programs := t.TempDir(), t.TempDir()
 	if err := os.Symlink(e2e.Binary(t), filepath.Join(programs, "chronik-server")); err != nil {

@@ -31,7 +31,7 @@ func outputOf(t testing.TB, program string, args ...string) string {
 
 // TestRelease builds the release for this platform, and uses each way to install Chronik outside the checkout.
 func TestRelease(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	e2e.Needs(t, "git", "nfpm", "dpkg-deb", "tar", "sha256sum")
 	out, name := t.TempDir(), "chronik_1.2.3_linux_"+runtime.GOARCH

@@ -105,7 +105,7 @@ func TestCheckConfig(t *testing.T) {
 
 // TestSingleNodesJoin follows the advice for machines that were started before they were configured.
 func TestSingleNodesJoin(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	nodes := e2e.NewCluster(t, 3).Nodes
 	for _, n := range nodes {
@@ -139,7 +139,7 @@ func TestSingleNodesJoin(t *testing.T) {
 
 // TestSudoKeepsOwner runs each command that writes to a data directory as root, in the directories of another user.
 func TestSudoKeepsOwner(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	const user, group = 4321, 4322
 	c := e2e.CommandLine{T: t}

@@ -18,7 +18,7 @@ import (
 // epochs, deletion of group offsets, and replacing all configs of a topic. Each response must still hold
 // after a change of the leader.
 func TestAdminAcrossLeaders(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	const topic, group = "asked", "askers"
 	c := e2e.StartCluster(t, 3)

@@ -14,7 +14,7 @@ import (
 
 // TestAutopilotCommands heals a dead node, and removes two others with a command that does not wait.
 func TestAutopilotCommands(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	c := e2e.StartCluster(t, 4)
 	run := func(line string, want ...string) { t.Helper(); c.Command(t, strings.Fields(line), want...) }

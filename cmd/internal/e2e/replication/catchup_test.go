@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"strconv"
 	"testing"
 	"time"
 
@@ -48,17 +47,11 @@ func sizeOn(t testing.TB, n *e2e.Node) int64 {
 }
 
 // TestBulkCatchUp: a node that has lost its directory fetches everything again while partitions are written
-// to. Clients and the memory of all nodes must hardly be affected. CHRONIK_CATCHUP_GB is the amount of data
-// (0.5).
+// to. Clients and the memory of all nodes must hardly be affected. CHRONIK_COUNT is the amount of data in MB.
 func TestBulkCatchUp(t *testing.T) {
 	suite.Require(t, suite.Extended)
-	gb := 0.5
-	if s := os.Getenv("CHRONIK_CATCHUP_GB"); s != "" {
-		var err error
-		if gb, err = strconv.ParseFloat(s, 64); err != nil {
-			t.Fatal(err)
-		}
-	}
+	suite.Alone(t)
+	gb := float64(suite.Count(t, 500, 500)) / 1000
 	c := e2e.StartCluster(t, 3, "--config", e2e.ConfigFile(t, "auto.leader.rebalance.enable=false")) // the load generator takes no refusal
 	for _, topic := range []string{"bulk", "live"} {
 		e2e.CreateTopic(t, c.Addrs(), topic, 3, 3, nil)

@@ -5,8 +5,6 @@ package replication
 import (
 	"encoding/json"
 	"fmt"
-	"os"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -21,7 +19,7 @@ import (
 // TestChecklist walks through what an operator checks of a new cluster, with the official Java tools against three real
 // processes: it forms, a topic that is used is created everywhere, its data is replicated, and /metrics shows how it does.
 func TestChecklist(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	e2e.Classpath(t)
 	c := e2e.StartCluster(t, 3)
@@ -75,14 +73,12 @@ func TestChecklist(t *testing.T) {
 
 // TestFailover kills, in separate runs, the leader of the metadata, the leader of the partition, the coordinator of the
 // group and a follower, while the official verifiable producer and consumer run: the next record is acknowledged within two
-// seconds, and every acknowledged record is there exactly once. CHRONIK_FAILOVERS sets the kills per role (3).
+// seconds, and every acknowledged record is there exactly once. CHRONIK_COUNT sets the kills per role (3).
 func TestFailover(t *testing.T) {
 	suite.Require(t, suite.Extended)
+	suite.Alone(t)
 	e2e.Classpath(t)
-	kills := 3
-	if n, err := strconv.Atoi(os.Getenv("CHRONIK_FAILOVERS")); err == nil {
-		kills = n
-	}
+	kills := suite.Count(t, 3, 3)
 	c := e2e.StartCluster(t, 3)
 	e2e.CreateTopic(t, c.Addrs(), "failover", 1, 3, nil)
 	producer := e2e.StartJava(t, "kafka-verifiable-producer", "--bootstrap-server", c.Bootstrap(), "--topic", "failover", "--throughput", "500", "--acks", "-1")

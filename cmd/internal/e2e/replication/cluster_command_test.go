@@ -173,7 +173,7 @@ func left(t testing.TB, c *e2e.Cluster, partitions int) {
 
 // TestClusterDeadNode checks that --force removes a dead node, but not if it has the only copy of some data.
 func TestClusterDeadNode(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	c := e2e.StartCluster(t, 3)
 	e2e.CreateTopic(t, c.Addrs(), "safe", 3, 3, nil)
@@ -237,7 +237,7 @@ func TestClusterStatusWithoutMajority(t *testing.T) {
 // single node. If one of the last two voters of the metadata log were stopped too early, the log would never
 // have a leader again.
 func TestClusterRemoveAndStop(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	c := e2e.StartCluster(t, 3)
 	c.AwaitMetaVoters(t, 3)
@@ -269,7 +269,7 @@ func TestClusterRemoveAndStop(t *testing.T) {
 // restart. Otherwise it would describe a cluster with only itself, and acknowledge records of partitions that
 // are elsewhere.
 func TestClusterRemovedNode(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	c := e2e.StartCluster(t, 3)
 	c.AwaitMetaVoters(t, 3)

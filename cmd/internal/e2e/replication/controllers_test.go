@@ -17,7 +17,7 @@ import (
 
 // TestDedicatedControllers runs three controllers and two brokers from Kafka's files, the brokers first.
 func TestDedicatedControllers(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	ports, store := e2e.FreePorts(t, 8), t.TempDir()
 	cli, nodes := e2e.CommandLine{T: t}, map[int]*e2e.Node{}

@@ -18,12 +18,12 @@ import (
 
 // TestCrowdedCluster does to three nodes with thousands of replicas each what wakes all groups at once: all nodes
 // are killed, one is stopped, and one loses its disk. Each time the cluster must come to rest, and not keep itself
-// busy with elections. CHRONIK_CROWD is the number of partitions (2,000); with 10,000, figures are noted.
+// busy with elections. CHRONIK_COUNT is the number of partitions (2,000); with 10,000, figures are noted.
 func TestCrowdedCluster(t *testing.T) {
 	suite.Require(t, suite.Extended)
+	suite.Alone(t)
 	const topics = 10
-	partitions := 2000
-	fmt.Sscan(os.Getenv("CHRONIK_CROWD"), &partitions)
+	partitions := suite.Count(t, 2000, 2000)
 	note := func(name string, v float64) {
 		if t.Logf("%s: %.2f", name, v); partitions == 10_000 {
 			e2e.Figure(t, "crowded "+name, v)

@@ -17,7 +17,7 @@ import (
 // TestFeatures checks that kafka-features shows the cluster's features on every node and changes them. A
 // disabled feature must be refused on all nodes, and changes must survive a restart of all.
 func TestFeatures(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	e2e.Classpath(t)
 	c := e2e.StartCluster(t, 3)

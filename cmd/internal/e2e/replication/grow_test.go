@@ -91,7 +91,7 @@ func keepOffsets(t testing.TB, addrs []string, group, topic string, partitions i
 // directory, loses each of its nodes for a while under load, becomes a single node again, and runs
 // standalone. No record may be lost or duplicated, and offsets must be kept.
 func TestGrowAndShrink(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	c, alone, together, coming := growing(t)
 	old := c.Nodes[2]
@@ -175,7 +175,7 @@ func raised(t testing.TB, c *e2e.Cluster, topic string, replicas int) {
 // TestGrowByPeers: a standalone node is restarted with --peers. It must admit new nodes that name it in their
 // --peers, and find them again after it was killed.
 func TestGrowByPeers(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	c, alone, together, coming := growing(t)
 	old := c.Nodes[2]

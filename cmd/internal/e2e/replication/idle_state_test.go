@@ -22,6 +22,7 @@ import (
 // reads them all back after a node has failed.
 func TestIdleStateOfYears(t *testing.T) {
 	suite.Require(t, suite.Extended)
+	suite.Alone(t)
 	const ids, groups, partitions = 1_000_000, 100_000, 50
 	r := &memoryRun{t: t, memory: 1 << 30, Cluster: e2e.NewCluster(t, 3)}
 	for _, n := range r.Nodes {

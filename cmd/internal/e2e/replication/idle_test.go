@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -37,18 +36,12 @@ func calm(t *testing.T, nodes ...*e2e.Node) {
 }
 
 // TestIdleReplicas checks that 10,000 unused partitions take nearly no resources, and can be used at once.
-// CHRONIK_IDLE_REPLICAS is another number, a multiple of 1,000; with 100,000, the node must start and stay
+// CHRONIK_COUNT is another number, a multiple of 1,000; with 100,000, the node must start and stay
 // up.
 func TestIdleReplicas(t *testing.T) {
 	suite.Require(t, suite.Extended)
-	topics := 10
-	if s := os.Getenv("CHRONIK_IDLE_REPLICAS"); s != "" {
-		n, err := strconv.Atoi(s)
-		if err != nil || n < 1000 {
-			t.Fatalf("CHRONIK_IDLE_REPLICAS=%s: at least 1000 (%v)", s, err)
-		}
-		topics = n / 1000
-	}
+	suite.Alone(t)
+	topics := max(suite.Count(t, 10_000, 10_000)/1000, 1)
 	limit := max(5, float64(topics)/2)
 	n := e2e.StartStandalone(t)
 	empty := e2e.RSS(t, n.Cmd.Process.Pid)
@@ -107,7 +100,7 @@ func restartAll(t *testing.T, c *e2e.Cluster) time.Time {
 // TestFullRestart kills all nodes of a cluster at once. After the restart its groups must have leaders within
 // seconds, and accept records.
 func TestFullRestart(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	const partitions = 300
 	c := e2e.StartCluster(t, 3)
@@ -124,19 +117,16 @@ func TestFullRestart(t *testing.T) {
 }
 
 // TestIdleCluster does the same for replicas with followers. If a leader is killed while its groups are
-// quiesced, it must be replaced, and all groups must accept records. CHRONIK_IDLE_MINUTES is the idle time (a
-// sixth).
+// quiesced, it must be replaced, and all groups must accept records. CHRONIK_COUNT is the idle time in seconds.
 func TestIdleCluster(t *testing.T) {
 	suite.Require(t, suite.Extended)
+	suite.Alone(t)
 	const partitions = 1000
 	c := e2e.StartCluster(t, 3)
 	e2e.CreateTopic(t, c.Addrs(), "idle", partitions, 3, nil)
 	c.AwaitInSync(t, "idle")
 	e2e.Resting(t, c.Nodes...)
-	lasts := 10 * time.Second
-	if m, err := strconv.ParseFloat(os.Getenv("CHRONIK_IDLE_MINUTES"), 64); err == nil {
-		lasts = time.Duration(m * float64(time.Minute))
-	}
+	lasts := time.Duration(suite.Count(t, 10, 10)) * time.Second
 	highest := func() int32 { return max(e2e.Led(t, c.Addrs(), "idle", partitions), statusOf(t, c).Quorum.Epoch) }
 	before := highest()
 	e2e.Idle(t, lasts, 5, c.Nodes...)

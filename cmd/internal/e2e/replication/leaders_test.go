@@ -26,7 +26,7 @@ func leadersOf(t testing.TB, c *e2e.Cluster, topic string) (leaders, epochs, pre
 // TestLeadersGoBack checks that some time after a node is back, leadership returns to the preferred replicas
 // by itself, once, and without errors for clients.
 func TestLeadersGoBack(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	c := e2e.StartCluster(t, 3, "--config", e2e.ConfigFile(t, "leader.imbalance.check.interval.seconds=1"))
 	e2e.CreateTopic(t, c.Addrs(), "back", 9, 3, nil)
@@ -77,7 +77,7 @@ func handedHome(t testing.TB, c *e2e.Cluster) (n int64) {
 
 // TestLeadersStay checks that leadership does not return if auto.leader.rebalance.enable is false.
 func TestLeadersStay(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	c := e2e.StartCluster(t, 3, "--config", e2e.ConfigFile(t, "leader.imbalance.check.interval.seconds=1", "auto.leader.rebalance.enable=false"))
 	e2e.CreateTopic(t, c.Addrs(), "stay", 6, 3, nil)
@@ -97,7 +97,7 @@ func TestLeadersStay(t *testing.T) {
 // TestSlowDisk checks that a node whose disk does not respond hands over its leaderships, so that writes
 // continue.
 func TestSlowDisk(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	e2e.Needs(t, "strace")
 	c := e2e.StartCluster(t, 3)
@@ -137,7 +137,7 @@ func leadsNothing(t testing.TB, c *e2e.Cluster, topic string, n *e2e.Node) error
 // TestFullDiskMovesLeaders checks that a node with a full disk hands over its leaderships, so that writes
 // continue, and catches up when there is room again.
 func TestFullDiskMovesLeaders(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	dir := e2e.SmallDisk(t, "400m")
 	c := e2e.NewCluster(t, 3)

@@ -48,7 +48,7 @@ func awaitLeading(t *testing.T, n *e2e.Node, leads bool) {
 
 // TestMaintenance follows the manual's procedure for restarting a node.
 func TestMaintenance(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	c := e2e.StartCluster(t, 3, "--override", "leader.imbalance.check.interval.seconds=1")
 	cli := e2e.CommandLine{T: t, Addrs: c.Addrs()}

@@ -53,7 +53,7 @@ func observed(t *testing.T, c *e2e.Cluster, group string, behind int) {
 // before replica.lag.time.max.ms, both in an idle partition and under load, and that it gets in sync again
 // when it is back.
 func TestInSyncSet(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	c := e2e.StartCluster(t, 3, "--config", e2e.ConfigFile(t, "replica.lag.time.max.ms=120000", "auto.leader.rebalance.enable=false"))
 	e2e.CreateTopic(t, c.Addrs(), "watched", 1, 3, nil)

@@ -7,7 +7,6 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -17,14 +16,12 @@ import (
 	"chronik/cmd/internal/e2e"
 )
 
-// TestRestartOnOneCore restarts one of three nodes that share a core and 50,000 idle partitions (CHRONIK_CROWD). The
+// TestRestartOnOneCore restarts one of three nodes that share a core and 50,000 idle partitions (CHRONIK_COUNT). The
 // only elections must be the transfers of that node's leaderships.
 func TestRestartOnOneCore(t *testing.T) {
 	suite.Require(t, suite.Extended)
-	partitions := 50_000
-	if n, err := strconv.Atoi(os.Getenv("CHRONIK_CROWD")); err == nil {
-		partitions = n / 1000 * 1000
-	}
+	suite.Alone(t)
+	partitions := suite.Count(t, 50_000, 50_000) / 1000 * 1000
 	c := e2e.NewCluster(t, 3, "--config", e2e.ConfigFile(t, "auto.leader.rebalance.enable=false"))
 	core := e2e.ProcField(t, os.Getpid(), "status", `Cpus_allowed_list:\s+(\d+)`)
 	for _, n := range c.Nodes {

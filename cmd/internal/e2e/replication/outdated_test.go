@@ -18,7 +18,7 @@ import (
 
 // TestOutdatedController puts the only controller back from a copy, and follows the manual.
 func TestOutdatedController(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	ports, cli := e2e.FreePorts(t, 8), e2e.CommandLine{T: t}
 	var nodes []*e2e.Node
@@ -76,7 +76,7 @@ func TestOutdatedController(t *testing.T) {
 
 // TestStrayCommands starts a node with metadata that lack two of its topics, and follows doctor's advice.
 func TestStrayCommands(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	n := e2e.StartStandalone(t)
 	cli, doctor := e2e.CommandLine{T: t, Addrs: []string{n.Addr}}, "cluster doctor --skip security,"+e2e.MachineChecks

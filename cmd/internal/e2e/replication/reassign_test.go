@@ -121,7 +121,7 @@ func TestReassign(t *testing.T) {
 // TestReassignTools checks that kafka-reassign-partitions and kafka-leader-election work as with Apache
 // Kafka.
 func TestReassignTools(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	e2e.Classpath(t)
 	c := e2e.StartCluster(t, 3)
@@ -157,7 +157,7 @@ func TestReassignTools(t *testing.T) {
 // TestThrottle checks that a reassignment keeps to its throttle, set by Kafka's tool or for the leader alone,
 // and ends soon after the throttle is removed. The tool must remove its throttle at the end.
 func TestThrottle(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	e2e.Classpath(t)
 	const rate, megabytes = 6_000_000, 72

@@ -149,7 +149,7 @@ func TestRecover(t *testing.T) {
 // TestUncleanElection loses one of two replicas of two partitions, while the metadata keep their majority. The
 // cluster command revives one, Kafka's tool the other.
 func TestUncleanElection(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	e2e.Classpath(t)
 	c := e2e.StartCluster(t, 3)

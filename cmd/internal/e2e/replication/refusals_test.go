@@ -245,7 +245,7 @@ func TestSecret(t *testing.T) {
 // TestCatchUp: while a node is down, far more is written than stays in memory. It must catch up from
 // segments. Then the other two are killed in turn, and nothing may be missing.
 func TestCatchUp(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	c := e2e.StartCluster(t, 3)
 	configs := map[string]*string{}
@@ -283,7 +283,7 @@ func TestCatchUp(t *testing.T) {
 
 // TestChroot checks that the static binary runs in an otherwise empty root directory.
 func TestChroot(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	if os.Getuid() != 0 {
 		e2e.Unavailable(t, "chroot needs root")

@@ -5,8 +5,6 @@ package replication
 import (
 	"fmt"
 	"net/http"
-	"os"
-	"strconv"
 	"syscall"
 	"testing"
 	"time"
@@ -62,13 +60,11 @@ func TestConsumerLeavesCutOffLeader(t *testing.T) {
 }
 
 // TestResume kills or pauses the leader of a partition, or cuts it off from its peers. Another node must
-// acknowledge records soon. CHRONIK_RESUMES is how often each is done (2).
+// acknowledge records soon. CHRONIK_COUNT is how often each is done (2).
 func TestResume(t *testing.T) {
 	suite.Require(t, suite.Extended)
-	times := 2
-	if n, err := strconv.Atoi(os.Getenv("CHRONIK_RESUMES")); err == nil {
-		times = n
-	}
+	suite.Alone(t)
+	times := suite.Count(t, 2, 2)
 	c := e2e.StartCluster(t, 3, "--enable-fault-injection")
 	e2e.CreateTopic(t, c.Addrs(), "resume", 1, 3, nil)
 	for _, k := range []struct {

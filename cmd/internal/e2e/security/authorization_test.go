@@ -90,7 +90,7 @@ func expectText(t *testing.T, out string, wanted ...string) {
 
 // TestJavaAccessTools: Kafka's tools and Chronik's commands see each other's ACLs and quotas.
 func TestJavaAccessTools(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	n := startAuthorized(t)
 	n.run("acl", "add", "--principal", "User:CN=a,O=b", "--operation", "write", "--topic", "x-", "--prefixed", "--deny")

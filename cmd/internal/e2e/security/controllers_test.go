@@ -88,7 +88,7 @@ func awaitSecuredCard(t *testing.T, broker *e2e.Node, password string) {
 
 // TestSecureDedicatedControllers interrupts the command, and later replaces the CA, a controller's disk and the cluster.
 func TestSecureDedicatedControllers(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	source := "file://" + filepath.Join(t.TempDir(), "store")
 	key := "KAFKA_BACKUP_ENCRYPTION_KEY_FILE=" + propertiesFile(t, strings.Repeat("k", 32))

@@ -45,7 +45,7 @@ func startLoad(s *e2e.Securing, addrs []string, topic, user string) *e2e.Load {
 // TestSecureClusterUnderLoad secures three nodes while clients produce and consume, first in plaintext and then with
 // TLS. The command fails once and is killed once, and one node misses the last step.
 func TestSecureClusterUnderLoad(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	c := e2e.StartCluster(t, 3)
 	e2e.CreateTopic(t, c.Addrs(), "old", 3, 3, nil)

@@ -16,7 +16,7 @@ import (
 
 // TestTableOnAzurite reads a table with the text that `table list` prints, after a restore and the loss of its source.
 func TestTableOnAzurite(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	needsModules(t, ".ci/install", "pyiceberg", "pyarrow", "adlfs")
 	t.Parallel()
 	a := e2e.StartAzurite(t)
@@ -61,7 +61,7 @@ func TestTableOnAzurite(t *testing.T) {
 
 // TestMoveToAnotherAccountPausesPublishing keeps --object-store as it is. The catalog is down throughout.
 func TestMoveToAnotherAccountPausesPublishing(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	a := e2e.StartAzurite(t)
 	catalog := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

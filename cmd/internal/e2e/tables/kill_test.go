@@ -38,9 +38,9 @@ const (
 // TestKillNineWhileFilling kills nodes as they write a table's files, while transactions commit and abort and the
 // schema grows. The rows must equal the records of a read_committed consumer.
 func TestKillNineWhileFilling(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
-	kills, random := e2e.Repetitions(t, "CHRONIK_KILLS", 2, 24), rand.New(rand.NewPCG(e2e.FaultSeed(t), 0))
+	kills, random := suite.Count(t, 2, 24), rand.New(rand.NewPCG(suite.Seed(t), 0))
 	s3 := e2e.StartS3(t)
 	c := e2e.NewCluster(t, 3, "--object-store", s3.URL("lake"))
 	killer := &killer{s3: s3, killed: make(chan *e2e.Node, 1)}

@@ -53,7 +53,7 @@ func compare(t *testing.T, reader string, stride int) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := start(t)
-			s.Reader, s.Stride = reader, e2e.Repetitions(t, "CHRONIK_FILTER_STRIDE", stride, stride)
+			s.Reader, s.Stride = reader, stride
 			t.Log(s.run(t, "compare.py"))
 		})
 	}

@@ -3,6 +3,7 @@
 package wire
 
 import (
+	"flag"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -18,6 +19,8 @@ import (
 	"chronik/actors/api"
 	"chronik/cmd/internal/e2e"
 )
+
+var update = flag.Bool("update", false, "rewrite the table in apis.md")
 
 // heldBy names, for every API, the tests with real clients and processes that would go red without it. TestGoldens and
 // TestGoldensFillEveryField hold all of them, at every version.
@@ -106,7 +109,7 @@ var heldBy = map[kmsg.Key]string{
 }
 
 // TestAPITable checks that the manual's table of APIs matches the registry, and that the tests named for each
-// API exist. CHRONIK_README=1 writes the table.
+// API exist. -update writes the table.
 func TestAPITable(t *testing.T) {
 	suite.Require(t, suite.Quick)
 	t.Parallel()
@@ -133,7 +136,7 @@ func TestAPITable(t *testing.T) {
 		}
 		fmt.Fprintf(&table, "| %d | %s | %d-%d |\n", key, row.Key.Name(), row.Min, row.Max)
 	}
-	const begin, end = "<!-- the APIs: written by CHRONIK_README=1 go test -tags e2e -run TestAPITable ./cmd/internal/e2e/wire -->\n", "<!-- end of the APIs -->\n"
+	const begin, end = "<!-- the APIs: written by go test -tags e2e ./cmd/internal/e2e/wire -run TestAPITable -update -->\n", "<!-- end of the APIs -->\n"
 	name := e2e.ManualPage("reference/apis.md")
 	b, err := os.ReadFile(name)
 	if err != nil {
@@ -147,8 +150,8 @@ func TestAPITable(t *testing.T) {
 	if was == table.String() {
 		return
 	}
-	if os.Getenv("CHRONIK_README") == "" {
-		t.Fatalf("the table in apis.md is not what is served; write it with CHRONIK_README=1 go test -tags e2e -run TestAPITable ./cmd/internal/e2e/wire")
+	if !*update {
+		t.Fatalf("the table in apis.md is not what is served; write it with go test -tags e2e ./cmd/internal/e2e/wire -run TestAPITable -update")
 	}
 	if err := os.WriteFile(name, []byte(before+begin+table.String()+end+after), 0o644); err != nil {
 		t.Fatal(err)

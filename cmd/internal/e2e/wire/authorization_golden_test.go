@@ -90,8 +90,8 @@ func TestGoldensThroughTheGate(t *testing.T) {
 // TestCaptureAuthorization records Apache Kafka's answers for TestAuthorizationGoldens.
 func TestCaptureAuthorization(t *testing.T) {
 	suite.Require(t, suite.Extended)
-	if os.Getenv("CHRONIK_CAPTURE_AUTHORIZATION") == "" {
-		t.Skip("set CHRONIK_CAPTURE_AUTHORIZATION=1 to record Apache Kafka's answers anew")
+	if os.Getenv("CHRONIK_CAPTURE") == "" {
+		t.Skip("set CHRONIK_CAPTURE=all to record Apache Kafka's answers anew")
 	}
 	var out bytes.Buffer
 	for _, x := range playAccess(t, e2e.StartKafka(t, "512m", slices.Concat(goldenConfigs, accessConfigs)...).Addr) {

@@ -56,7 +56,7 @@ func TestAdvertisedIsWhereTheClientConnected(t *testing.T) {
 // TestMetadataQuorumTool checks that kafka-metadata-quorum describes the metadata log, whichever node it
 // asks.
 func TestMetadataQuorumTool(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	e2e.Classpath(t)
 	c := e2e.StartCluster(t, 3)

@@ -324,7 +324,7 @@ func rolls(t *testing.T, name, value string) {
 // needs a new proof here.
 func TestConfigs(t *testing.T) {
 	suite.Require(t, suite.Integration)
-	e2e.ParallelUnlessTimed(t)
+	suite.Alone(t)
 	proofs := allProofs(t)
 	for _, name := range config.Honoured() {
 		p, ok := proofs[name]
@@ -333,7 +333,7 @@ func TestConfigs(t *testing.T) {
 			t.Errorf("%s is honoured and nothing shows it", name)
 		case p.run != nil:
 			t.Run(name, func(t *testing.T) {
-				e2e.ParallelUnlessTimed(t)
+				suite.Alone(t)
 				p.run(t)
 			})
 		default:

@@ -29,12 +29,7 @@ import (
 )
 
 // goldenShown is how many differences are printed in full.
-var goldenShown = func() int {
-	if n, err := strconv.Atoi(os.Getenv("CHRONIK_GOLDEN_SHOWN")); err == nil {
-		return n
-	}
-	return 40
-}()
+const goldenShown = 40
 
 // golden is the suffix of the files with Apache Kafka's answers. An area is a scenario, testdata/wire/AREA.json, its recorded
 // exchanges, AREA.kafka-4.4.0.jsonl, and, where it needs more than goldenConfigs, AREA.properties; AREA.kafka.properties is for

@@ -12,7 +12,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -196,15 +195,12 @@ func goodBatch() []byte {
 	return b
 }
 
-// TestIdleConnections checks that 10,000 connections (or CHRONIK_IDLE) take few resources, and none once they
+// TestIdleConnections checks that 10,000 connections (or CHRONIK_COUNT) take few resources, and none once they
 // are closed.
 func TestIdleConnections(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()
-	count := 10_000
-	if s, err := strconv.Atoi(os.Getenv("CHRONIK_IDLE")); err == nil {
-		count = s
-	}
+	count := suite.Count(t, 10_000, 10_000)
 	e2e.RaiseLimit(t, uint64(count)+2000)
 	n := e2e.StartStandalone(t)
 	pid := n.Cmd.Process.Pid

@@ -17,7 +17,7 @@ import (
 
 // TestLargeCompressedRecords: librdkafka makes one snappy block of a whole batch.
 func TestLargeCompressedRecords(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	e2e.Needs(t, "kcat")
 	n := startWithMemory(t, 1<<30)

@@ -122,7 +122,7 @@ func TestProducersBeyondMemory(t *testing.T) {
 // TestHalfFrames: clients that stop in the middle of a request hold no more than queued.max.request.bytes, and
 // others still produce.
 func TestHalfFrames(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	const limit = 16 << 20
 	n := startWithMemory(t, 1<<30, "queued.max.request.bytes="+strconv.Itoa(limit))
@@ -153,7 +153,7 @@ func TestHalfFrames(t *testing.T) {
 
 // TestConsumersThatDoNotRead: unread responses take bounded memory, and yield it to a consumer that reads.
 func TestConsumersThatDoNotRead(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	const records, size = 3, 6_000_000 // more than a socket's buffers take
 	n := startWithMemory(t, 256<<20)
@@ -195,7 +195,7 @@ func TestConsumersThatDoNotRead(t *testing.T) {
 // TestFewDescriptors: with more clients than descriptors, a node still writes the segments of many partitions, and
 // accepts clients again when some have left.
 func TestFewDescriptors(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	e2e.Needs(t, "bash")
 	limit, partitions := suite.Size(t, 512, 1024), suite.Size(t, 200, 1000)
