@@ -3,12 +3,15 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
+    inputs:
+      part: {type: string, required: true} # of `task verify`, which runs in place of .ci/run
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.ref }}-${{ inputs.part }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
@@ -39,4 +42,13 @@ jobs:
         run: |
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
           git config --system --add safe.directory "$GITHUB_WORKSPACE/.git"
-      - run: .ci/run
+      - if: ${{ !inputs.part }}
+        run: .ci/run
+      - if: inputs.part
+        shell: bash
+        env:
+          PART: ${{ inputs.part }}
+        run: .ci/install extended && . .ci/env && go run ./cmd/verify "$PART"
+      - if: failure() && inputs.part
+        uses: actions/upload-artifact@v4
+        with: {name: "${{ inputs.part }}", path: .cache/verify, include-hidden-files: true}

@@ -55,7 +55,7 @@ func TestProduceGoesOnWhenLeadersMove(t *testing.T) {
 // TestConsumeGoesOnWhenLeadersMove stops a leader while its partitions are read. The run must report that,
 // and continue with the next leader until its end.
 func TestConsumeGoesOnWhenLeadersMove(t *testing.T) {
-	suite.Require(t, suite.Integration)
+	suite.Require(t, suite.Extended)
 	t.Parallel()
 	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Nodes: 3})
 	if err != nil {

@@ -7,6 +7,7 @@
 //	go run ./cmd/mutants -only P1,P9         some
 //	go run ./cmd/mutants -only "any proof"   those with these words in their description
 //	go run ./cmd/mutants -draw 4 -by COMMIT  four, chosen at random with a text as seed
+//	go run ./cmd/mutants -draw 4 -since REV  also those in files that have changed since a commit
 //	go run ./cmd/mutants -gate               those that the simulation must find by itself; also with -draw
 package main
 
@@ -37,6 +38,9 @@ func main() {
 	draw := flag.Int("draw", 0, "how many to draw; 0: all")
 	by := flag.String("by", "", "the text that decides the draw")
 	alone := flag.Bool("gate", false, "the bugs that the simulation must find by itself")
+	since := flag.String("since", "", "with -draw: add the bugs in files that differ from this commit")
+	row := flag.Int("row", 0, "plant only the bug with this number")
+	show := flag.Bool("list", false, "plant nothing; print the -row of each chosen bug")
 	// One more than there are CPUs, since many tests fail by waiting for a deadline.
 	jobs := flag.Int("jobs", runtime.GOMAXPROCS(0)+1, "how many bugs to try at the same time")
 	flag.Parse()
@@ -45,7 +49,23 @@ func main() {
 		from = gate
 	}
 	list, err := choose(from, *only, *draw, *by)
-	if err == nil {
+	if err == nil && *since != "" {
+		list, err = addChanged(list, from, *since)
+	}
+	switch {
+	case err != nil:
+	case *row < 0 || *row > len(from):
+		err = fmt.Errorf("-row must be between 1 and %d", len(from))
+	case *show:
+		for i, m := range from {
+			if slices.ContainsFunc(list, m.same) {
+				fmt.Println(i+1, m.promise)
+			}
+		}
+	default:
+		if *row > 0 {
+			list = from[*row-1 : *row]
+		}
 		// After Ctrl-C, the tests are ended and the overlays are removed.
 		ctx, _ := signal.NotifyContext(context.Background(), os.Interrupt)
 		err = run(ctx, list, max(*jobs, 1))
@@ -76,6 +96,23 @@ func choose(from []mutant, only string, draw int, by string) ([]mutant, error) {
 		list = slices.Clone(list)
 		rand.New(rand.NewPCG(h.Sum64(), 1)).Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 		list = list[:draw]
+	}
+	return list, nil
+}
+
+func (m mutant) same(o mutant) bool { return m.file == o.file && m.old == o.old && m.new == o.new }
+
+// addChanged adds to list the bugs of from whose files differ from a commit.
+func addChanged(list, from []mutant, commit string) ([]mutant, error) {
+	out, err := exec.Command("git", "diff", "--name-only", commit, "--").Output()
+	if err != nil {
+		return nil, fmt.Errorf("git diff %s: %w", commit, err)
+	}
+	changed := strings.Split(string(out), "\n")
+	for _, m := range from {
+		if slices.Contains(changed, m.file) && !slices.ContainsFunc(list, m.same) {
+			list = append(list, m)
+		}
 	}
 	return list, nil
 }
@@ -153,8 +190,13 @@ func try(ctx context.Context, m mutant) (killer string, err error) {
 	}
 	var undecided error
 	for _, args := range m.kill {
-		cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-tags=e2e", "-vet=off", "-failfast"}, strings.Fields(args)...)...)
-		cmd.Env = append(env, "CHRONIK_SIM_SEEDS=150", suite.Variable+"=quick,integration")
+		count, words := "CHRONIK_COUNT=", strings.Fields(args)
+		if strings.HasPrefix(args, count) {
+			count, words = words[0], words[1:]
+		}
+		// With -short, no test fails on a measured time or a new seed, which would pass for finding the bug.
+		cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-tags=e2e", "-vet=off", "-failfast", "-short"}, words...)...)
+		cmd.Env = append(env, count, suite.Variable+"=quick,integration,extended")
 		out, err := cmd.CombinedOutput()
 		if err == nil {
 			continue

@@ -3,7 +3,7 @@ package main
 var (
 	dataDirTests     = []string{"-count=1 -run NeverGuesses ./protocol/config"}
 	destructiveTests = []string{"-count=1 -run TestDestructive|TestDeletionProtection ./cmd/internal/e2e/operator"}
-	operatorSeeds    = []string{"-count=1 -failfast -run ^TestSimulationOperator ./actors/actortest", operatorScripts[0]}
+	operatorSeeds    = []string{"CHRONIK_COUNT=35 -count=1 -failfast -run ^TestSimulationOperator ./actors/actortest", operatorScripts[0]}
 	turnoverSeeds    = []string{"-count=1 -failfast -run ^TestSimulationTurnover ./actors/actortest"}
 	operatorScripts  = []string{"-count=1 -failfast -run ^TestOperatorScripts ./actors/actortest"}
 )

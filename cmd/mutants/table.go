@@ -7,7 +7,7 @@ type mutant struct {
 	file    string
 	old     string
 	new     string
-	kill    []string // go test arguments, tried in order until one fails; nil: the simulation
+	kill    []string // go test arguments, perhaps after CHRONIK_COUNT=N; tried in order until one fails; nil: the simulation
 }
 
 // gate are bugs that the simulation must find by itself in at most seedsOfGate seeds, since the bugs that
@@ -69,7 +69,7 @@ var gate = []mutant{
 }
 
 const (
-	simulation = "-count=1 -failfast -timeout 10m -run TestSimulation$ ./actors/actortest"
+	simulation = "CHRONIK_COUNT=150 -count=1 -failfast -timeout 10m -run TestSimulation$ ./actors/actortest"
 	walTests   = "-count=1 -timeout 10m ./wal/..."
 )
 

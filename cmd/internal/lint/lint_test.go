@@ -108,11 +108,6 @@ func TestTaskfile(t *testing.T) {
 	if len(named) < 10 {
 		t.Errorf("only %d tasks are named", len(named))
 	}
-	for _, m := range regexp.MustCompile(`- \.ci/verify (.*)`).FindAllStringSubmatch(string(raw), -1) {
-		for _, part := range strings.Fields(m[1]) {
-			named = append(named, []string{m[0], part})
-		}
-	}
 	for _, n := range named {
 		if len(file.Tasks[n[1]].Cmds) == 0 {
 			t.Errorf("there is no task %q", n[1])
