@@ -7,7 +7,7 @@ import (
 
 // rawReads are the directories, files and functions that read without decoding, and why they may.
 var rawReads = map[string]string{
-	"wal": ours, "cmd/internal/e2e": ours, "cmd/internal/lint": ours, "cmd/mutants": ours, "protocol/schema/internal": ours,
+	"wal": ours, "cmd/internal/e2e": ours, "cmd/internal/lint": ours, "cmd/mutants": ours, "cmd/verify": ours, "protocol/schema/internal": ours,
 	"actors/netio/wall_jumps.go":                                        ours,
 	"cmd/chronik-server/manual.go":                                      ours,
 	"cmd/chronik-server/console/console.go:serveAsset":                  ours,
