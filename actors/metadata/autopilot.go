@@ -25,16 +25,17 @@ func AutopilotMode(im *cluster.Image, cfg config.Autopilot) config.AutopilotMode
 	return config.AutopilotAdvise
 }
 
-// checkAutopilotConfigs refuses dynamic settings that older releases cannot read, or that would apply only while one
-// node is the metadata leader.
-func checkAutopilotConfigs(im *cluster.Image, node string, configs map[string]string) error {
+// needsAutopilot reports whether a config needs only the level that introduced the autopilot. Releases refuse such a
+// config as invalid, and not with UNSUPPORTED_VERSION.
+func needsAutopilot(n config.Need) bool {
+	return cluster.FeatureLevel(n.Level) == cluster.Level4 && strings.HasPrefix(n.Feature, "autopilot.")
+}
+
+// checkAutopilotConfigs refuses dynamic settings that would apply only while one node is the metadata leader.
+func checkAutopilotConfigs(node string, configs map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
-		switch {
-		case !strings.HasPrefix(name, "autopilot."):
-		case node != "":
+		if node != "" && strings.HasPrefix(name, "autopilot.") {
 			return fmt.Errorf("%s cannot be set for one node; set it as the cluster's default", name)
-		default:
-			return im.Require(cluster.Level4, name)
 		}
 	}
 	return nil

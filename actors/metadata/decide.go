@@ -175,7 +175,7 @@ func (d *decider) createTopic(t *message.CreateTopic) message.TopicResult {
 	if err := config.ValidateTopic(t.Configs, d.broker); err != nil {
 		return fail(kerror.InvalidConfig, "%s", err)
 	}
-	if err := checkConfigLevel(d.im, t.Configs); err != nil {
+	if err := requireLevels(d.im, config.Needs(resourceTopic, t.Configs)); err != nil {
 		return fail(kerror.UnsupportedVersion, "%s", err)
 	}
 	if err := cmp.Or(config.ValidateTiering(nil, t.Configs, d.broker), d.checkTable(nil, t.Configs),

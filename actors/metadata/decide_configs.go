@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -83,10 +86,11 @@ func (d *decider) alter(r *message.AlterResource) (kerror.Code, string) {
 			return kerror.InvalidConfig, err.Error()
 		}
 	}
-	if err := checkConfigLevel(d.im, next); err != nil {
+	needs := config.Needs(kmsg.ConfigResourceType(r.Type), next)
+	if err := requireLevels(d.im, slices.DeleteFunc(slices.Clone(needs), needsAutopilot)); err != nil {
 		return kerror.UnsupportedVersion, err.Error()
 	}
-	err := d.validateConfigs(r, old, next)
+	err := cmp.Or(d.validateConfigs(r, old, next), requireLevels(d.im, needs))
 	wrong := (*config.RequestError)(nil)
 	// For broker configs, Apache Kafka always has this code (KAFKA-13609).
 	if errors.As(err, &wrong) || err != nil && r.Type == resourceBroker {
@@ -123,7 +127,7 @@ func (d *decider) validateConfigs(r *message.AlterResource, old, next map[string
 	case resourceClientMetrics:
 		return config.ValidateClientMetrics(next)
 	default:
-		return cmp.Or(config.ValidateBroker(next, r.Name == "", d.broker), checkAutopilotConfigs(d.im, r.Name, next))
+		return cmp.Or(config.ValidateBroker(next, r.Name == "", d.broker), checkAutopilotConfigs(r.Name, next))
 	}
 }
 

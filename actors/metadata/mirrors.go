@@ -151,7 +151,8 @@ func (d *decider) followConfigs(t *cluster.Topic, source map[string]string) erro
 	if source == nil || maps.Equal(t.Configs, next) {
 		return nil
 	}
-	if err := cmp.Or(config.ValidateTopic(next, d.broker), d.validateTiering(t.Configs, next), checkConfigLevel(d.im, next)); err != nil {
+	if err := cmp.Or(config.ValidateTopic(next, d.broker), d.validateTiering(t.Configs, next),
+		requireLevels(d.im, config.Needs(resourceTopic, next))); err != nil {
 		return err
 	}
 	if err := d.capacity.admitConfigs(d.im, t.Creator, t.Name, t.Configs, next); err != nil {

@@ -23,7 +23,8 @@ func TestResetsAreBoundedAndStored(t *testing.T) {
 		return out.code
 	}
 	d.im.Levels[cluster.ChronikVersion] = int16(cluster.Level6)
-	if record("alice", "billing", 1) != kerror.UnsupportedVersion || requireConfigLevels(d.im, map[string]string{config.DeadLetterHeaders: "true"}) == nil {
+	headers := config.Needs(resourceGroup, map[string]string{config.DeadLetterHeaders: "true"})
+	if record("alice", "billing", 1) != kerror.UnsupportedVersion || requireLevels(d.im, headers) == nil {
 		t.Fatal("level 6 stores what the last release cannot read")
 	}
 	d.im.Levels[cluster.ChronikVersion] = int16(cluster.Level7)

@@ -8,54 +8,12 @@ import (
 	"chronik/protocol/config"
 )
 
-// level4Configs are the dynamic configs of topics, groups and brokers that releases below Level4 do not know.
-var level4Configs = []string{config.DeletionProtection, config.PreferredLeaderRacks, "max.decompressed.message.bytes",
-	"remote.copy.lag.ms", "remote.copy.lag.bytes", "log.remote.copy.lag.ms", "log.remote.copy.lag.bytes",
-	config.DeadLetterEnable, config.DeadLetterTopic, config.DeadLetterCopy, config.DeadLetterPrefix,
-	config.DeadLetterCreate, "streams.assignor.name", "streams.rack.aware.assignment.tags", "backup.verify.interval.ms",
-	config.ValidateKeys, config.ValidateValues, config.KeyStrategy, config.ValueStrategy, config.ValidationContext,
-	config.ValidationLevel, config.ValidationMode}
-
-// level5Configs are the configs that need Level5.
-var level5Configs = append([]string{config.DeliveryDelay, config.RetryBackoff, config.RetryBackoffMax}, config.TableConfigs...)
-
-// level6Configs are the configs that need Level6.
-var level6Configs = append([]string{config.TableName, config.TableUpgrade, config.TableFormat, config.TableMessage,
-	config.TableSubject}, config.RuleConfigs...)
-
-// requireConfigLevels refuses the configs of Level5 and later that the cluster's level lacks.
-func requireConfigLevels(im *cluster.Image, configs map[string]string) error {
-	if name := config.Level7Config(configs); name != "" {
-		return im.Require(cluster.Level7, name)
-	}
-	if _, set := configs[config.DeadLetterHeaders]; set {
-		return im.Require(cluster.Level7, config.DeadLetterHeaders)
-	}
-	for _, name := range level6Configs {
-		if _, set := configs[name]; set {
-			return im.Require(cluster.Level6, name)
+// requireLevels refuses a config while a node may run a release that does not know it.
+func requireLevels(im *cluster.Image, needs []config.Need) error {
+	for _, need := range needs {
+		if err := im.Require(cluster.FeatureLevel(need.Level), need.Feature); err != nil {
+			return err
 		}
-	}
-	for _, name := range level5Configs {
-		if _, set := configs[name]; set {
-			return im.Require(cluster.Level5, name)
-		}
-	}
-	return nil
-}
-
-// checkConfigLevel refuses a config while a node may run a release that ignores it.
-func checkConfigLevel(im *cluster.Image, configs map[string]string) error {
-	if err := requireConfigLevels(im, configs); err != nil {
-		return err
-	}
-	for _, name := range level4Configs {
-		if _, set := configs[name]; set {
-			return im.Require(cluster.Level4, name)
-		}
-	}
-	if name := config.DynamicListenerConfig(configs); name != "" { // an older leader would refuse every later change
-		return im.Require(cluster.Level4, name)
 	}
 	return nil
 }

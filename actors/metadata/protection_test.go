@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"slices"
 	"testing"
 
 	"chronik/actors/cluster"
@@ -67,5 +68,28 @@ func TestCopyRatesNeedLevel7(t *testing.T) {
 				t.Errorf("%s=%s at level %d: %v %s", c.name, c.value, level, code, text)
 			}
 		}
+	}
+}
+
+func TestAutopilotConfigsAreInvalidBelowLevel4(t *testing.T) {
+	ops := []message.AlterConfig{{Key: "autopilot.voters", Value: new("3")}, {Key: "backup.verify.interval.ms", Value: new("0")}}
+	for i, want := range []kerror.Code{kerror.InvalidRequest, kerror.UnsupportedVersion} {
+		d := &decider{im: draft(emptyImage()), broker: config.Default()}
+		d.im.Levels[cluster.ChronikVersion] = int16(cluster.Level3)
+		code, text := d.alter(&message.AlterResource{Type: resourceBroker, Ops: ops[:i+1]})
+		if code != want || text != d.im.Require(cluster.Level4, ops[i].Key).Error() {
+			t.Errorf("%s: %v %s", ops[i].Key, code, text)
+		}
+	}
+}
+
+func TestRestoredConfigsNeedTheirLevel(t *testing.T) {
+	from := emptyImage()
+	from.Topics["t"] = &cluster.Topic{Configs: map[string]string{config.DeletionProtection: "true", config.DeliveryDelay: "1"}}
+	from.GroupConfigs["g"] = map[string]string{config.DeadLetterTopic: "dlq.g", config.DeadLetterHeaders: "true"}
+	from.BrokerConfigs[""] = map[string]string{config.FetchCacheBytes: "0"}
+	want := []config.Need{{Level: 7, Feature: config.DeadLetterHeaders}, {Level: 5, Feature: config.DeliveryDelay}}
+	if got := restoredNeeds(from); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health/remedy"
@@ -64,14 +66,8 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 	if err := im.Require(cluster.Level6, "restoring groups of users"); err != nil && hasGroups {
 		return nil, nil, err
 	}
-	configs := slices.Collect(maps.Values(from.GroupConfigs))
-	for _, t := range from.Topics {
-		configs = append(configs, t.Configs)
-	}
-	for _, c := range configs {
-		if err := requireConfigLevels(im, c); err != nil {
-			return nil, nil, err
-		}
+	if err := requireLevels(im, restoredNeeds(from)); err != nil {
+		return nil, nil, err
 	}
 	if from.NextProducer > math.MaxInt64/2 {
 		return nil, nil, fmt.Errorf("producer id %d is too close to its limit", from.NextProducer)
@@ -104,6 +100,24 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 		}
 	}
 	return makeSnapshot(im, birthPosition, s.conf()).encode(), notes, nil
+}
+
+// restoredNeeds returns the levels that the configs of a restore point need, without those that the releases waive.
+func restoredNeeds(from *cluster.Image) (needs []config.Need) {
+	add := func(resource kmsg.ConfigResourceType, waivedUpTo cluster.FeatureLevel, all ...map[string]string) {
+		for _, configs := range all {
+			needs = append(needs, slices.DeleteFunc(config.Needs(resource, configs), func(n config.Need) bool {
+				return cluster.FeatureLevel(n.Level) <= waivedUpTo
+			})...)
+		}
+	}
+	add(resourceGroup, cluster.Level4, slices.Collect(maps.Values(from.GroupConfigs))...)
+	for _, t := range from.Topics {
+		add(resourceTopic, cluster.Level4, t.Configs)
+	}
+	add(resourceBroker, cluster.Level7, slices.Collect(maps.Values(from.BrokerConfigs))...)
+	add(resourceClientMetrics, cluster.Level7, slices.Collect(maps.Values(from.ClientMetrics))...)
+	return needs
 }
 
 func restoreBrokerConfigs(im, from *cluster.Image) (notes []string) {

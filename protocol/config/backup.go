@@ -31,7 +31,7 @@ var backupRows = []row{
 		scope:  highest.forController(),
 		broker: func(b *Broker, v value) { b.Backup.MaxHold = clampDuration(v.num, ms) },
 		doc:    "Longest time for which an attempt at a restore point delays the end of transactions."},
-	{name: "backup.verify.interval.ms", typ: TypeLong, def: "86400000", check: atLeast(0), update: clusterWide,
+	{name: "backup.verify.interval.ms", level: 4, typ: TypeLong, def: "86400000", check: atLeast(0), update: clusterWide,
 		scope: mostFrequent.forController(),
 		own:   true, broker: func(b *Broker, v value) { b.Backup.VerifyInterval = clampDuration(v.num, ms) },
 		doc: "Time between scheduled verifications of restore points; 0 turns them off. " +

@@ -1,6 +1,9 @@
 package config
 
-import "strconv"
+import (
+	"strconv"
+	"strings"
+)
 
 const (
 	keyCopyRate = "replica.copy.max.bytes.per.second"
@@ -11,36 +14,21 @@ const (
 	keyUncappedMoveRate = keyMoveRate + ".uncapped"
 )
 
-// Level7Config describes one of the dynamic broker configs that needs feature level 7, or returns "". While such a
-// config is set, a controller of release 0.5.0 refuses changes to the others.
-func Level7Config(configs map[string]string) string {
-	for _, name := range []string{keyCopyRate, OffsetsRetention, OffsetsEviction, IDExpiration, IDEviction, EvictDeletedSubjects,
-		FetchCacheBytes, DefragmentDelay, ZeroFillBelow, DeletedTopicRetention} {
-		if _, set := configs[name]; set {
-			return name
-		}
+func moveRateNeed(name, text string) Need {
+	if exceedsLevel6MoveRate(text) {
+		return Need{7, name + " above 64 MiB/s"}
 	}
-	if exceedsLevel6MoveRate(configs) {
-		return keyMoveRate + " above 64 MiB/s"
-	}
-	if hasRuleExemption(configs) {
-		return "an exemption from a topic rule"
-	}
-	return ""
+	return Need{}
 }
 
-func exceedsLevel6MoveRate(configs map[string]string) bool {
-	text, set := configs[keyMoveRate]
-	if !set {
-		return false
-	}
-	_, v, err := acceptBroker(keyMoveRate, text)
-	return err == nil && v.num > level6MoveRate
+func exceedsLevel6MoveRate(text string) bool {
+	rate, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
+	return err == nil && rate > level6MoveRate
 }
 
 // capMoveRate keeps registered settings valid for release 0.5.0, which rejects all of them if one is out of range.
 func capMoveRate(settings map[string]string) map[string]string {
-	if !exceedsLevel6MoveRate(settings) {
+	if !exceedsLevel6MoveRate(settings[keyMoveRate]) {
 		return settings
 	}
 	return Merge(settings, map[string]string{

@@ -15,22 +15,22 @@ const (
 const DeadLetterHeaders = "errors.deadletterqueue.copy.headers.enable"
 
 var deadLetterRows = []row{
-	{name: DeadLetterCreate, scope: compared, typ: TypeBoolean, def: "false", update: clusterWide,
+	{name: DeadLetterCreate, level: 4, scope: compared, typ: TypeBoolean, def: "false", update: clusterWide,
 		broker: func(b *Broker, v value) { b.Groups.Share.CreateDeadLetterTopics = v.num != 0 },
 		doc:    "Creates the dead-letter topic of a share group when it is first needed."},
-	{name: DeadLetterPrefix, scope: compared, typ: TypeString, def: "dlq.", update: clusterWide,
+	{name: DeadLetterPrefix, level: 4, scope: compared, typ: TypeString, def: "dlq.", update: clusterWide,
 		broker: func(b *Broker, v value) { b.Groups.Share.DeadLetterPrefix = v.text },
 		doc:    "Prefix that the names of dead-letter topics must have; empty: any name."},
 }
 
 var deadLetterGroupRows = []groupRow{
-	{row: row{name: DeadLetterHeaders, typ: TypeBoolean, def: "false",
+	{row: row{name: DeadLetterHeaders, level: 7, typ: TypeBoolean, def: "false",
 		doc: "Whether a dead letter with the original record's key and value also has its headers."},
 		extra: true, set: func(g *Group, v value) { g.Share.CopyHeaders = v.num != 0 }},
-	{row: row{name: DeadLetterCopy, typ: TypeBoolean, def: "false",
+	{row: row{name: DeadLetterCopy, level: 4, typ: TypeBoolean, def: "false",
 		doc: "Whether a dead letter has the key and value of the original record."},
 		set: func(g *Group, v value) { g.Share.CopyDeadLetters = v.num != 0 }},
-	{row: row{name: DeadLetterTopic, typ: TypeString, check: notInternal,
+	{row: row{name: DeadLetterTopic, level: 4, typ: TypeString, check: notInternal,
 		doc: "Topic for the records that a share group rejects or delivers too often; empty: none."},
 		set: func(g *Group, v value) { g.Share.DeadLetterTopic = v.text }},
 }

@@ -12,12 +12,14 @@
 //  5. A name, flag or variable has one row, and no table changes after its declaration.
 //  6. References to config providers are resolved only in static settings, never in a value from a request.
 //  7. Every option and broker config has a scope. Nodes register those that concern the cluster, but no secret.
+//  8. A dynamic config that a release lacks has a feature level in its row. Released levels never change.
 //
 // # Where to change what
 //
 //	topic.go        topic configs
 //	broker.go       brokerRows, which lists the tables of broker configs; the general ones
 //	layers.go       precedence of agreed, dynamic and static values, and of synonyms
+//	level.go        the feature levels that dynamic configs need
 //	scope.go        what holds when nodes differ in a setting
 //	shared.go       the settings that a node registers
 //	agreement.go    the values that follow from all registrations

@@ -11,16 +11,16 @@ const (
 )
 
 var idleRows = []row{
-	{name: OffsetsRetention, typ: TypeInt, def: "10080", check: atLeast(1), update: clusterWide, own: true, scope: longestRetention,
+	{name: OffsetsRetention, level: 7, typ: TypeInt, def: "10080", check: atLeast(1), update: clusterWide, own: true, scope: longestRetention,
 		broker: span(func(b *Broker) *time.Duration { return &b.OffsetsRetention }, time.Minute),
 		doc:    "How long committed offsets are kept after a group becomes empty."},
-	{name: OffsetsEviction, typ: TypeLong, def: "-1", check: offOrPositive, update: clusterWide, own: true, scope: longestRetention,
+	{name: OffsetsEviction, level: 7, typ: TypeLong, def: "-1", check: offOrPositive, update: clusterWide, own: true, scope: longestRetention,
 		broker: span(func(b *Broker) *time.Duration { return &b.OffsetsEvictAfter }, ms),
 		doc:    "If memory for groups runs short, the oldest that have been idle for this long are deleted with their offsets. -1: never."},
-	{name: IDExpiration, typ: TypeInt, def: "604800000", check: atLeast(1), update: clusterWide, own: true, scope: longestRetention,
+	{name: IDExpiration, level: 7, typ: TypeInt, def: "604800000", check: atLeast(1), update: clusterWide, own: true, scope: longestRetention,
 		broker: span(func(b *Broker) *time.Duration { return &b.Transactions.Expiration }, ms),
 		doc:    "How long an unused transactional id is kept."},
-	{name: IDEviction, typ: TypeLong, def: "-1", check: offOrPositive, update: clusterWide, own: true, scope: longestRetention,
+	{name: IDEviction, level: 7, typ: TypeLong, def: "-1", check: offOrPositive, update: clusterWide, own: true, scope: longestRetention,
 		broker: span(func(b *Broker) *time.Duration { return &b.Transactions.EvictAfter }, ms),
 		doc:    "If memory for transactional ids runs short, the oldest that have been unused for this long are deleted. -1: never."},
 }

@@ -67,18 +67,3 @@ func (l *layers) listenerConfigRows() (rows []row) {
 	})
 	return rows
 }
-
-// DynamicListenerConfig returns the first name in configs, in sorted order, that can be updated dynamically and is
-// either a per-listener config or a TLS or SASL setting without effect. It returns "" if there is none.
-func DynamicListenerConfig(configs map[string]string) string {
-	for _, name := range sortedKeys(configs) {
-		r := findBroker(name)
-		if r == nil || r.update == readOnly {
-			continue
-		}
-		if listenerRow(name) != nil || (r.noEffect && (strings.HasPrefix(name, "ssl.") || strings.HasPrefix(name, "sasl."))) {
-			return name
-		}
-	}
-	return ""
-}

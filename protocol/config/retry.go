@@ -9,10 +9,10 @@ const (
 )
 
 var retryGroupRows = []groupRow{
-	{row: row{name: RetryBackoffMax, typ: TypeInt, def: "3600000", check: atLeast(0),
+	{row: row{name: RetryBackoffMax, level: 5, typ: TypeInt, def: "3600000", check: atLeast(0),
 		doc: "Wait at which share.retry.backoff.ms stops doubling."},
 		extra: true, set: ownSpan(func(g *ShareGroup) *time.Duration { return &g.Backoff.Max })},
-	{row: row{name: RetryBackoff, typ: TypeInt, def: "0", check: atLeast(0),
+	{row: row{name: RetryBackoff, level: 5, typ: TypeInt, def: "0", check: atLeast(0),
 		doc: "Wait before a released or timed-out record is delivered again. It doubles with each delivery."},
 		extra: true, set: ownSpan(func(g *ShareGroup) *time.Duration { return &g.Backoff.First })},
 }

@@ -65,6 +65,11 @@ type row struct {
 	topic  func(*Topic, value)
 	broker func(*Broker, value)
 	update update
+	// level is the feature level from which the config can be stored in the metadata; 0: any. Older releases would
+	// ignore it, or refuse later changes to the other configs.
+	level int16
+	// valueNeed returns the higher level that a value needs, or the zero Need.
+	valueNeed func(name, text string) Need
 	// scope says what holds when nodes differ. Every broker config with an effect has one.
 	scope scope
 	// means is the topic config that this broker config is the default of.

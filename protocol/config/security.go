@@ -157,6 +157,7 @@ func listenerRow(name string) *row {
 	}
 	own := *r
 	own.name = name
+	own.level = max(own.level, 4) // earlier releases have no dynamic configs for one listener
 	return &own
 }
 

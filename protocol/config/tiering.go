@@ -68,10 +68,10 @@ func (t *Topic) CopyLag() (ms, bytes int64) {
 
 // tieringRows are the configs of uploading and deleting tiered data.
 var tieringRows = []row{
-	{name: "log.remote.copy.lag.bytes", typ: TypeLong, def: "-1", check: atLeast(-1), update: clusterWide,
+	{name: "log.remote.copy.lag.bytes", level: 4, typ: TypeLong, def: "-1", check: atLeast(-1), update: clusterWide,
 		scope: compared,
 		means: "remote.copy.lag.bytes"},
-	{name: "log.remote.copy.lag.ms", scope: compared, typ: TypeLong, def: "0", check: atLeast(-1), update: clusterWide,
+	{name: "log.remote.copy.lag.ms", level: 4, scope: compared, typ: TypeLong, def: "0", check: atLeast(-1), update: clusterWide,
 		means: "remote.copy.lag.ms"},
 	{name: tieringSwitch, scope: compared, typ: TypeBoolean, def: "false",
 		broker: func(b *Broker, v value) { b.Tiering.Enabled = v.num != 0 },

@@ -40,13 +40,13 @@ var topicPrefix = regexp.MustCompile(`^([\w.-]{1,249}|\*)$`)
 // ruleRows are the configs of topic rules. They set no field of Broker: the metadata leader reads them from its latest
 // metadata image with ParseTopicRules.
 var ruleRows = []row{
-	{name: RuleMaxPartitions, typ: TypeList, check: checkRules, update: clusterWide, scope: clusterOnly, own: true,
+	{name: RuleMaxPartitions, level: 6, valueNeed: exemptionNeed, typ: TypeList, check: checkRules, update: clusterWide, scope: clusterOnly, own: true,
 		doc: "Most partitions that all topics with a name prefix may have together, such as payments.:200,search.:50."},
-	{name: RuleMinReplicas, typ: TypeList, check: checkRules, update: clusterWide, scope: clusterOnly, own: true,
+	{name: RuleMinReplicas, level: 6, valueNeed: exemptionNeed, typ: TypeList, check: checkRules, update: clusterWide, scope: clusterOnly, own: true,
 		doc: "Fewest replicas of the topics with a name prefix, such as payments.:3. The prefix * covers all topics."},
-	{name: RuleMaxRetention, typ: TypeList, check: checkRules, update: clusterWide, scope: clusterOnly, own: true,
+	{name: RuleMaxRetention, level: 6, valueNeed: exemptionNeed, typ: TypeList, check: checkRules, update: clusterWide, scope: clusterOnly, own: true,
 		doc: "Longest retention of the topics with a name prefix, such as *:30d,connect-:exempt."},
-	{name: RuleValidation, typ: TypeList, check: checkRules, update: clusterWide, scope: clusterOnly, own: true,
+	{name: RuleValidation, level: 6, valueNeed: exemptionNeed, typ: TypeList, check: checkRules, update: clusterWide, scope: clusterOnly, own: true,
 		doc: "Schema validation that the topics with a name prefix must enforce, such as payments.:value,payments.:key."},
 }
 
@@ -101,8 +101,11 @@ func (r *TopicRule) exclude(exemption TopicRule) {
 	*r.exempted = append(*r.exempted, exemption.prefix)
 }
 
-func hasRuleExemption(configs map[string]string) bool {
-	return slices.ContainsFunc(ParseTopicRules(configs), func(r TopicRule) bool { return r.isExemption })
+func exemptionNeed(name, text string) Need {
+	if slices.ContainsFunc(ParseTopicRules(map[string]string{name: text}), func(r TopicRule) bool { return r.isExemption }) {
+		return Need{7, "an exemption from a topic rule"}
+	}
+	return Need{}
 }
 
 func parseRule(name, entry string) (r TopicRule, ok bool) {

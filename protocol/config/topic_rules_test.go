@@ -3,6 +3,8 @@ package config
 import (
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestRuleSyntax(t *testing.T) {
@@ -99,7 +101,8 @@ func TestRuleExemptions(t *testing.T) {
 			t.Errorf("%s is under %v, expected %s", topic, got, want)
 		}
 	}
-	if Level7Config(configs) == "" || Level7Config(map[string]string{RuleMaxRetention: "exempt:1d"}) != "" {
+	level := func(c map[string]string) int16 { return Needs(kmsg.ConfigResourceTypeBroker, c)[0].Level }
+	if level(configs) != 7 || level(map[string]string{RuleMaxRetention: "exempt:1d"}) != 6 {
 		t.Error("exemptions, and no other rules, must need level 7")
 	}
 }
