@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"chronik/cmd/chronik-server/internal/loader"
 	"chronik/cmd/chronik-server/internal/node"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/config"
@@ -111,15 +112,15 @@ func (s *scan) finish() error {
 	raft := config.FindOption(name).Raft
 	switch {
 	case raft && s.command == "raft-cluster":
-		return term.Usage("--%s must come after raft-cluster:\n  %s", name, config.CommandLine(s.command, s.flags))
+		return term.Usage("--%s must come after raft-cluster:\n  %s", name, loader.CommandLine(s.command, s.flags))
 	case raft:
 		return term.Usage("multi-node needs raft-cluster: --%s is only valid for that command; use\n  %s",
-			name, config.CommandLine("raft-cluster", s.flags))
+			name, loader.CommandLine("raft-cluster", s.flags))
 	case !s.serves():
 		return term.Usage(notTheirs, name, s.command)
 	}
 	return term.Usage("--%s is a global option and must come before %s:\n  %s",
-		name, s.command, config.CommandLine(s.command, s.flags))
+		name, s.command, loader.CommandLine(s.command, s.flags))
 }
 
 func suggest(word string) string {

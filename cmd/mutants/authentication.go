@@ -34,7 +34,7 @@ var authenticationMutants = []mutant{
 	{"AUTH", "a signing key need not match its certificate", "actors/access/auth/jwks.go",
 		"certifies(in.X5c, k.Key)", "true", []string{"-count=1 -run TestKeySets ./actors/access/auth"}},
 	{"AUTH", "DescribeConfigs shows a provided value", "protocol/config/describe.go",
-		"b.hideProvided(&d)", "", []string{"-count=1 -run TestProvidedValues ./protocol/config"}},
-	{"AUTH", "an error shows a provided value", "protocol/config/load.go",
-		"l.providers.redacted(l.load())", "l.load()", []string{"-count=1 -run TestProvidedValues ./protocol/config"}},
+		"b.hideProvided(&d)", "", []string{"-count=1 -run TestProvidedValues ./cmd/chronik-server/internal/loader"}},
+	{"AUTH", "an error shows a provided value", "cmd/chronik-server/internal/loader/load.go",
+		"l.providers.redacted(l.load())", "l.load()", []string{"-count=1 -run TestProvidedValues ./cmd/chronik-server/internal/loader"}},
 }

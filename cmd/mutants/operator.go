@@ -1,7 +1,7 @@
 package main
 
 var (
-	dataDirTests     = []string{"-count=1 -run NeverGuesses ./protocol/config"}
+	dataDirTests     = []string{"-count=1 -run NeverGuesses ./cmd/chronik-server/internal/loader"}
 	destructiveTests = []string{"-count=1 -run TestDestructive|TestDeletionProtection ./cmd/internal/e2e/operator"}
 	operatorSeeds    = []string{"CHRONIK_COUNT=35 -count=1 -failfast -run ^TestSimulationOperator ./actors/actortest", operatorScripts[0]}
 	turnoverSeeds    = []string{"-count=1 -failfast -run ^TestSimulationTurnover ./actors/actortest"}
@@ -10,9 +10,9 @@ var (
 
 // operatorMutants start a node without its data, or delete what the operator did not mean.
 var operatorMutants = []mutant{
-	{"OPERATOR", "data in the image's directory is left behind", "protocol/config/datadir.go",
+	{"OPERATOR", "data in the image's directory is left behind", "cmd/chronik-server/internal/loader/datadir.go",
 		"given.rank < rankEnv &&", "given.rank < 0 &&", dataDirTests},
-	{"OPERATOR", "each broker of a ZooKeeper cluster founds its own", "protocol/config/zookeeper.go",
+	{"OPERATOR", "each broker of a ZooKeeper cluster founds its own", "cmd/chronik-server/internal/loader/zookeeper.go",
 		"l.s.NodeID <= 1 && ", "", dataDirTests},
 	{"OPERATOR", "a command follows an advertised address into another cluster", "cmd/chronik-server/admin/seeds.go",
 		"return x == id", `return x != ""`, destructiveTests},

@@ -15,10 +15,11 @@ func bracket(host string) string {
 	return host
 }
 
-// hostPort joins a host and a port.
-func hostPort(host string, port int) string { return bracket(host) + ":" + strconv.Itoa(port) }
+// HostPort joins a host and a port.
+func HostPort(host string, port int) string { return bracket(host) + ":" + strconv.Itoa(port) }
 
-func parsePort(text string, low int) (int, error) {
+// ParsePort parses a port number of at least low.
+func ParsePort(text string, low int) (int, error) {
 	n, err := strconv.Atoi(text)
 	if err != nil || n < low || n > 65535 {
 		return 0, fmt.Errorf("invalid port %q; use %d to 65535", text, low)
@@ -26,9 +27,9 @@ func parsePort(text string, low int) (int, error) {
 	return n, nil
 }
 
-// splitAddress splits host, host:port, [v6], [v6]:port or a bare IPv6 address. port is 0 if there is
+// SplitAddress splits host, host:port, [v6], [v6]:port or a bare IPv6 address. port is 0 if there is
 // none.
-func splitAddress(text string) (host string, port int, err error) {
+func SplitAddress(text string) (host string, port int, err error) {
 	host = text
 	rest := ""
 	switch {
@@ -48,15 +49,15 @@ func splitAddress(text string) (host string, port int, err error) {
 		host, rest = text[:at], text[at:]
 	}
 	if rest != "" {
-		if port, err = parsePort(rest[1:], 1); err != nil {
+		if port, err = ParsePort(rest[1:], 1); err != nil {
 			return "", 0, err
 		}
 	}
-	return host, port, checkHost(host)
+	return host, port, CheckHost(host)
 }
 
-// checkHost accepts IP addresses and possible host names.
-func checkHost(host string) error {
+// CheckHost accepts IP addresses and possible host names.
+func CheckHost(host string) error {
 	if _, err := netip.ParseAddr(host); err == nil {
 		return nil
 	}
@@ -74,9 +75,9 @@ func checkHost(host string) error {
 	return nil
 }
 
-// unspecified reports whether a host is an address such as 0.0.0.0, which means all addresses of this
+// Unspecified reports whether a host is an address such as 0.0.0.0, which means all addresses of this
 // machine.
-func unspecified(host string) bool {
+func Unspecified(host string) bool {
 	a, err := netip.ParseAddr(host)
 	return err == nil && a.Unmap().IsUnspecified()
 }
@@ -94,17 +95,17 @@ func ParsePeers(text string) ([]Peer, error) {
 		if !ok || err != nil || n < 0 {
 			return nil, fmt.Errorf("invalid entry %q: expected ID@HOST:PORT", entry)
 		}
-		host, port, err := splitAddress(addr)
+		host, port, err := SplitAddress(addr)
 		if err != nil {
 			return nil, fmt.Errorf("%q: %w", entry, err)
 		}
 		if port == 0 {
 			return nil, fmt.Errorf("invalid entry %q: missing port", entry)
 		}
-		if unspecified(host) {
+		if Unspecified(host) {
 			return nil, fmt.Errorf("invalid entry %q: nodes cannot connect to the wildcard address %s", entry, host)
 		}
-		p := Peer{ID: int32(n), Addr: hostPort(host, port)}
+		p := Peer{ID: int32(n), Addr: HostPort(host, port)}
 		for _, o := range out {
 			switch {
 			case o.ID == p.ID:

@@ -61,8 +61,8 @@ func alter(configs map[string]string, r *row, current string, op int8, text stri
 		verb := map[int8]string{OpAppend: "append", OpSubtract: "subtract"}[op]
 		return nil, refuse(r.name, "Can't %s to key %s because its type is not LIST.", verb, r.name)
 	}
-	list := elements(current)
-	change := elements(text)
+	list := Elements(current)
+	change := Elements(text)
 	if op == OpAppend {
 		list = append(list, change...)
 	}
@@ -93,7 +93,8 @@ func sized(configs map[string]string) error {
 	return nil
 }
 
-func elements(text string) []string {
+// Elements splits a list at its commas, and trims the elements.
+func Elements(text string) []string {
 	if strings.TrimSpace(text) == "" {
 		return nil
 	}

@@ -1,18 +1,15 @@
 // Package config is the table of everything that can be configured: command line flags, environment
 // variables, keys of the config file, and Kafka's broker and topic configs. Each setting is one row, from
-// which parsing, --help, DescribeConfigs and the manual's page are derived.
+// which parsing, --help, DescribeConfigs and the manual's page are derived. Package loader, in cmd/chronik-server/internal,
+// reads a node's settings.
 //
 // # Invariants
 //
 //  1. Every config of Kafka is in one class: honoured, accepted without effect, or refused. It is refused only if
 //     ignoring it would weaken security or lose data.
-//  2. Nothing is ignored silently: Load returns a Notice for each setting that it does not use.
-//  3. Settings that describe a cluster never start a single node.
-//  4. Load reads only what Given hands it.
-//  5. A name, flag or variable has one row, and no table changes after its declaration.
-//  6. References to config providers are resolved only in static settings, never in a value from a request.
-//  7. Every option and broker config has a scope. Nodes register those that concern the cluster, but no secret.
-//  8. A dynamic config that a release lacks has a feature level in its row. Released levels never change.
+//  2. A name, flag or variable has one row, and no table changes after its declaration.
+//  3. Every option and broker config has a scope. Nodes register those that concern the cluster, but no secret.
+//  4. A dynamic config that a release lacks has a feature level in its row. Released levels never change.
 //
 // # Where to change what
 //
@@ -31,23 +28,13 @@
 //	typed.go        the values as the program uses them
 //	flags.go        command line options
 //	settings.go     their values
-//	load.go         the steps that read and check them
-//	sources.go      precedence of flags, overrides, variables and the file
-//	properties.go   the file's syntax
-//	environment.go  CHRONIK_*, KAFKA_* and KAFKA_CFG_* variables
-//	images.go       Kafka's container images; also bitnami.go, init_settings.go and confluent_local.go
-//	mounts.go       their volumes; also outer_volume.go
-//	providers.go    references to config providers
-//	jaas.go         the JAAS file
-//	unknown.go      unknown keys
-//	controller.go   a KRaft node's controller listener and voters
-//	zookeeper.go    files of Kafka before 4.0
-//	template.go     one template for all nodes
+//	provided.go     hiding the values that came from config providers
+//	static.go       the checks that the loader applies to broker configs
 //
 // A config that takes effect needs a row, a field in typed.go, and a proof in cmd/internal/e2e/wire/configs_test.go. Most topic
 // configs also have a row in broker.go for their default. table_test.go compares the rows with Kafka's own list.
 //
-// An option needs a row in flags.go, a field in settings.go, and a step of Load that fills it.
+// An option needs a row in flags.go, a field in settings.go, and a step of loader.Load that fills it.
 //
 // After any change, regenerate the manual's page: go test ./protocol/config -run Manual -update
 package config

@@ -1,5 +1,7 @@
 package config
 
+import "strings"
+
 // Option is a command line option. It can also be set by an environment variable, or in the config file.
 type Option struct {
 	Name    string // name of the flag without dashes, and key in the config file
@@ -146,4 +148,12 @@ func OptionNames() []string {
 }
 
 // NearestOption returns the option name most similar to word, or "" if none is similar.
-func NearestOption(word string) string { return nearest(word, OptionNames()) }
+func NearestOption(word string) string { return Nearest(word, OptionNames()) }
+
+// Quote quotes a value for a shell, if necessary.
+func Quote(v string) string {
+	if v != "" && strings.Trim(v, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:,@%+=") == "" {
+		return v
+	}
+	return "'" + strings.ReplaceAll(v, "'", `'\''`) + "'"
+}

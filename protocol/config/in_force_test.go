@@ -59,7 +59,7 @@ func TestSecuredBrokerDescribesItsState(t *testing.T) {
 		b.Access.Policy.SuperUsers = []string{"User:admin"}
 		b.ShowSecured(closed)
 		for name, want := range map[string]string{keyListeners: protocol + "://a:1", keyAdvertised: protocol + "://b:2",
-			"authorizer.class.name": StandardAuthorizer, "super.users": "User:admin", keyMechanism: "SCRAM-SHA-256,SCRAM-SHA-512"} {
+			"authorizer.class.name": StandardAuthorizer, "super.users": "User:admin", "sasl.enabled.mechanisms": "SCRAM-SHA-256,SCRAM-SHA-512"} {
 			if got := describedAs(b, name); !strings.HasPrefix(got, want+"/4") {
 				t.Errorf("closed %v: %s is %s", closed, name, got)
 			}

@@ -9,8 +9,8 @@ import (
 // ListenerLimits are the limits of one listener, which apply besides those of the node.
 type ListenerLimits struct{ Connections, ConnectionRate int }
 
-// listenerTuning are the configs outside TLS and SASL that a listener may have of its own.
-var listenerTuning = []string{"max.connections", "max.connection.creation.rate", "num.network.threads"}
+// ListenerTuning are the configs outside TLS and SASL that a listener may have of its own.
+var ListenerTuning = []string{"max.connections", "max.connection.creation.rate", "num.network.threads"}
 
 // Listener returns the limits of a listener, whose name is in upper case.
 func (a *Access) Listener(name string) ListenerLimits {
@@ -25,8 +25,8 @@ func (a *Access) setListenerLimits(sources ...map[string]string) {
 	a.byListener = map[string]ListenerLimits{}
 	for _, configs := range sources {
 		for _, name := range sortedKeys(configs) {
-			listener, _, key := splitListenerKey(name)
-			if !slices.Contains(listenerTuning, key) {
+			listener, _, key := SplitListenerKey(name)
+			if !slices.Contains(ListenerTuning, key) {
 				continue
 			}
 			listener = strings.ToUpper(listener)

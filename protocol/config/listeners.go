@@ -26,6 +26,12 @@ func (p SecurityProtocol) TLS() bool { return p == SSL || p == SASLSSL }
 // SASL reports whether clients must log in.
 func (p SecurityProtocol) SASL() bool { return p == SASLPlaintext || p == SASLSSL }
 
+const (
+	keyListeners  = "listeners"
+	keyAdvertised = "advertised.listeners"
+	keyProtocols  = "listener.security.protocol.map"
+)
+
 // PlaintextListener is the name of the listener that a node has unless its settings name others.
 const PlaintextListener = "PLAINTEXT"
 
@@ -39,7 +45,7 @@ type Endpoint struct {
 	Port int
 }
 
-func (e Endpoint) String() string { return e.Name + "://" + hostPort(e.Host, e.Port) }
+func (e Endpoint) String() string { return e.Name + "://" + HostPort(e.Host, e.Port) }
 
 // ParseListeners parses the value of a setting such as listeners: NAME://HOST:PORT, separated by commas.
 func ParseListeners(key, text string) ([]Endpoint, error) {
@@ -49,7 +55,7 @@ func ParseListeners(key, text string) ([]Endpoint, error) {
 		if entry == "" {
 			continue
 		}
-		e, err := parseEndpoint(entry)
+		e, err := ParseEndpoint(entry)
 		switch {
 		case err != nil:
 			return nil, refuse(key, "%s: invalid entry %q: %v; use NAME://HOST:PORT", key, entry, err)
@@ -63,7 +69,8 @@ func ParseListeners(key, text string) ([]Endpoint, error) {
 	return out, nil
 }
 
-func parseEndpoint(text string) (e Endpoint, err error) {
+// ParseEndpoint parses NAME://HOST:PORT.
+func ParseEndpoint(text string) (e Endpoint, err error) {
 	name, addr, _ := strings.Cut(text, "://")
 	e.Name = strings.ToUpper(name)
 	at := strings.LastIndexByte(addr, ':')
@@ -75,12 +82,12 @@ func parseEndpoint(text string) (e Endpoint, err error) {
 	case at < 0 || strings.HasSuffix(addr, "]"):
 		return e, fmt.Errorf("missing port")
 	}
-	if e.Port, err = parsePort(addr[at+1:], 1); err != nil {
+	if e.Port, err = ParsePort(addr[at+1:], 1); err != nil {
 		return e, err
 	}
 	e.Host = strings.TrimSuffix(strings.TrimPrefix(addr[:at], "["), "]")
 	if e.Host != "" {
-		err = checkHost(e.Host)
+		err = CheckHost(e.Host)
 	}
 	return e, err
 }
@@ -132,7 +139,7 @@ type Listener struct {
 }
 
 // Addr returns the address to listen on.
-func (l *Listener) Addr() string { return hostPort(l.Host, l.Port) }
+func (l *Listener) Addr() string { return HostPort(l.Host, l.Port) }
 
 // Listeners returns the node's listeners for Kafka clients. The first is the default one. A controller has none.
 func (s *Settings) Listeners() ([]Listener, error) {
@@ -185,12 +192,12 @@ func (s *Settings) otherListener(e Endpoint, advertised *Endpoint) (Listener, er
 	if advertised != nil {
 		l.AdvertisedHost, l.AdvertisedPort = advertised.Host, advertised.Port
 	}
-	if unspecified(l.AdvertisedHost) {
+	if Unspecified(l.AdvertisedHost) {
 		return l, refuse(keyAdvertised, "advertised.listeners: clients cannot connect to %s; "+
 			"use a name or address by which they reach this node", advertised)
 	}
 	if s.Mode == RaftCluster { // other nodes must be able to name the address
-		if l.AdvertisedHost == "" && !unspecified(e.Host) {
+		if l.AdvertisedHost == "" && !Unspecified(e.Host) {
 			l.AdvertisedHost = e.Host
 		}
 		l.AdvertisedHost, l.AdvertisedPort = cmp.Or(l.AdvertisedHost, s.AdvertisedHost), cmp.Or(l.AdvertisedPort, e.Port)
@@ -227,7 +234,7 @@ func securityProtocolOf(name string, kafka map[string]string) (SecurityProtocol,
 // checkListenerPorts returns an error if a listener other than the default one has a port that is taken. Two
 // listeners on different addresses may share a port.
 func (s *Settings) checkListenerPorts(all []Listener) error {
-	_, raftPort, _ := splitAddress(s.RaftAddr)
+	_, raftPort, _ := SplitAddress(s.RaftAddr)
 	for i, l := range all[1:] {
 		other := ""
 		switch l.Port {
@@ -241,7 +248,7 @@ func (s *Settings) checkListenerPorts(all []Listener) error {
 			other = "--raft-addr"
 		}
 		for _, o := range all[:i+1] {
-			if o.Port == l.Port && (o.Host == l.Host || unspecified(o.Host) || unspecified(l.Host)) {
+			if o.Port == l.Port && (o.Host == l.Host || Unspecified(o.Host) || Unspecified(l.Host)) {
 				other = "listener " + o.Name
 			}
 		}
@@ -252,8 +259,8 @@ func (s *Settings) checkListenerPorts(all []Listener) error {
 	return nil
 }
 
-// describeListeners returns the values of listeners and advertised.listeners that are in effect.
-func describeListeners(all []Listener) (bound, advertised string) {
+// DescribeListeners returns the values of listeners and advertised.listeners that are in effect.
+func DescribeListeners(all []Listener) (bound, advertised string) {
 	var b, a []string
 	for _, l := range all {
 		b = append(b, l.String())
@@ -262,4 +269,57 @@ func describeListeners(all []Listener) (bound, advertised string) {
 		}
 	}
 	return strings.Join(b, ","), strings.Join(a, ",")
+}
+
+// metricsListener is the name of the HTTP port in settings, logs and metrics.
+const metricsListener = "METRICS"
+
+// MetricsListener returns the HTTP port as a listener, for its TLS settings.
+func (s *Settings) MetricsListener() Listener {
+	l := Listener{Endpoint: Endpoint{metricsListener, s.BindAddr, s.MetricsPort}, Protocol: Plaintext, configs: s.Kafka}
+	if s.MetricsTLS {
+		l.Protocol = SSL
+	}
+	return l
+}
+
+// listenerRows are the configs of the listeners.
+var listenerRows = []row{
+	{name: keyListeners, scope: perNode, typ: TypeList, none: true, atStart: true, own: true,
+		doc: "Where clients connect: NAME://HOST:PORT, separated by commas; an empty host means all addresses."},
+	{name: keyAdvertised, scope: perNode, typ: TypeList, none: true, atStart: true,
+		doc: "The address that the clients of each listener are told to connect to."},
+	{name: keyProtocols, scope: perNode, typ: TypeString, atStart: true, own: true,
+		def: "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT",
+		doc: "The security protocol of each listener: NAME:PROTOCOL, separated by commas."},
+	{name: "inter.broker.listener.name", scope: perNode, typ: TypeString, none: true, atStart: true,
+		doc: "Must name a listener. Nodes talk to each other on the peer port, which --cluster-secret protects."},
+	{name: "security.inter.broker.protocol", scope: perNode, typ: TypeString, def: "PLAINTEXT", atStart: true,
+		check: oneOf("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"),
+		doc:   "Nodes talk to each other on the peer port. In a cluster, any value but PLAINTEXT needs --cluster-secret."},
+}
+
+// controllerRows are the configs by which a KRaft node's file describes its cluster.
+var controllerRows = []row{
+	{name: "controller.listener.names", scope: perNode, typ: TypeList, none: true, atStart: true, own: true,
+		doc: "The listener whose address becomes --raft-addr in a cluster. A single node does not open it."},
+	{name: "controller.quorum.bootstrap.servers", scope: perNode, typ: TypeList, atStart: true,
+		doc: "A broker joins through the first. A controller may name only itself; several need controller.quorum.voters."},
+	{name: "controller.quorum.voters", scope: perNode, typ: TypeList, atStart: true,
+		doc: "The founding nodes, as ID@HOST:PORT. Several mean raft-cluster with these --peers and --bootstrap."},
+	{name: "process.roles", typ: TypeList, def: "broker,controller", check: listOf("broker", "controller"),
+		scope:   perNode,
+		atStart: true, doc: "A controller holds no partitions. A broker that is not among the voters joins without a vote."},
+}
+
+// retiredRows are the legacy address configs that Kafka has removed. They still apply unless listener configs replace them.
+var retiredRows = []row{
+	{name: "advertised.host.name", scope: perNode, typ: TypeString, none: true, atStart: true, own: true,
+		doc: "Kafka before 3.0: the advertised host, unless advertised.listeners is set."},
+	{name: "advertised.port", scope: perNode, typ: TypeInt, none: true, atStart: true, own: true,
+		doc: "Kafka before 3.0: the advertised port, unless advertised.listeners is set."},
+	{name: "host.name", scope: perNode, typ: TypeString, none: true, atStart: true, own: true,
+		doc: "Kafka before 3.0: the address to listen on, unless listeners is set."},
+	{name: "port", scope: perNode, typ: TypeInt, none: true, atStart: true, own: true,
+		doc: "Kafka before 3.0: the port for clients, unless listeners is set."},
 }

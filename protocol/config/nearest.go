@@ -6,8 +6,8 @@ import (
 	"github.com/xrash/smetrics"
 )
 
-// nearest returns the name most similar to word, or "" if none is similar.
-func nearest(word string, names []string) string {
+// Nearest returns the name most similar to word, or "" if none is similar.
+func Nearest(word string, names []string) string {
 	best, at := "", max(2, len(word)/3)+1
 	for _, n := range slices.Sorted(slices.Values(names)) {
 		if d := smetrics.WagnerFischer(word, n, 1, 1, 1); d < at {
@@ -19,13 +19,8 @@ func nearest(word string, names []string) string {
 
 // didYouMean returns a suggestion to append to an error about an unknown name, or "".
 func didYouMean(word string, names []string) string {
-	if n := nearest(word, names); n != "" {
+	if n := Nearest(word, names); n != "" {
 		return "; did you mean " + n + "?"
 	}
 	return ""
-}
-
-// isTypo reports whether word differs from name by no more than a slip of the fingers.
-func isTypo(word, name string) bool {
-	return len(word) > 8 && smetrics.WagnerFischer(word, name, 1, 1, 1) <= 2
 }

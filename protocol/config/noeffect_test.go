@@ -30,28 +30,10 @@ func TestEveryTopicConfigIsAccepted(t *testing.T) {
 	}
 }
 
-func TestConfigsWithoutEffectAreDescribed(t *testing.T) {
-	dynamic := map[string]string{"num.io.threads": "16", "log.preallocate": "true"}
-	if err := ValidateBroker(dynamic, true, Default()); err != nil || len(IgnoredBrokerConfigs(dynamic)) != 2 {
-		t.Errorf("%v, %v", err, IgnoredBrokerConfigs(dynamic))
-	}
-	_, b := mustLoad(t, given(Standalone, "", "", "num.network.threads=7"))
-	if !slices.ContainsFunc(DescribeBroker(b), func(d Described) bool {
-		return d.Name == "num.network.threads" && *d.Value == "7" && d.Source == SourceStaticBroker
-	}) {
-		t.Error("num.network.threads is not described")
-	}
-}
-
 func TestNoSecuritySettingIsIgnored(t *testing.T) {
 	for _, r := range noEffectRows(noEffect) {
-		if looksLikeSecurity(r.name) {
+		if LooksLikeSecurity(r.name) {
 			t.Errorf("%s has no effect", r.name)
-		}
-	}
-	for name := range refusedBroker {
-		if _, err := Load(given(Standalone, "", "", name+"=1")); err == nil {
-			t.Errorf("%s is accepted", name)
 		}
 	}
 }

@@ -2,25 +2,13 @@ package config
 
 import (
 	"errors"
+	"fmt"
 	"path"
 	"regexp"
 	"strings"
+	"time"
 	"unicode"
 )
-
-func (l *loader) objectStore() {
-	l.s.ObjectStoreInstanceRole = l.boolean("object-store-instance-role")
-	text := l.text("object-store")
-	if text == "" {
-		return
-	}
-	location, err := ParseLocation(text)
-	if err != nil {
-		l.fail("%s: %v", l.option("object-store").origin, err)
-		return
-	}
-	l.s.ObjectStore = location.String()
-}
 
 // Location identifies an object store: a prefix in an S3 bucket or an Azure container, or a local directory.
 type Location struct {
@@ -105,4 +93,39 @@ func (l Location) Overlaps(other Location) bool {
 	}
 	a, b := l.String()+"/", other.String()+"/"
 	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
+}
+
+var restorePoint = regexp.MustCompile(`^\d{8}T\d{6}Z-\w{1,16}$`)
+
+// IsRestorePoint reports whether a text is meant as the id of a restore point, rather than as a time.
+func IsRestorePoint(text string) bool { return restorePoint.MatchString(text) }
+
+// ParseRestoreTime parses the time that selects a restore point. A time without a fraction means the end of its
+// second, so that a point can be selected by the time that a listing shows.
+func ParseRestoreTime(text string) (time.Time, error) {
+	t, err := time.Parse(time.RFC3339, text)
+	if err != nil {
+		t, err = time.ParseInLocation(time.DateTime, strings.Replace(text, "T", " ", 1), time.Local)
+	}
+	if err != nil || t.Unix() <= 0 {
+		return t, fmt.Errorf("invalid time %q; use the form 2026-05-17T14:30:00Z, or \"2026-05-17 16:30:00\" for "+
+			"local time", text)
+	}
+	if t.Nanosecond() == 0 {
+		t = t.Add(time.Second - time.Nanosecond)
+	}
+	return t, nil
+}
+
+// CheckRestoreTarget returns an error unless a cluster with its object store at target can be restored from source.
+func CheckRestoreTarget(source, target string) error {
+	from, err := ParseLocation(source)
+	if err != nil {
+		return err
+	}
+	if to, err := ParseLocation(target); err != nil || to.Overlaps(from) {
+		return errors.New("the restored cluster needs --object-store with a new prefix, neither inside nor around " +
+			"the source")
+	}
+	return nil
 }

@@ -14,7 +14,7 @@ func isStoreKey(key string) bool {
 // ReloadedListener returns the name of a TLS listener if the config sets one of its key store or trust store settings to
 // the current value, and "" otherwise. In Kafka, such a no-op change requests a reload of the stores.
 func (b *Broker) ReloadedListener(name, text string) string {
-	listener, _, key := splitListenerKey(name)
+	listener, _, key := SplitListenerKey(name)
 	if b.settings == nil || !isStoreKey(key) {
 		return ""
 	}
@@ -34,7 +34,7 @@ func (b *Broker) ReloadedListener(name, text string) string {
 
 // reloadHint returns what to do instead of altering the setting of a store, or "".
 func reloadHint(name string) string {
-	if _, _, key := splitListenerKey(name); !isStoreKey(key) && !isStoreKey(name) {
+	if _, _, key := SplitListenerKey(name); !isStoreKey(key) && !isStoreKey(name) {
 		return ""
 	}
 	return "; a store's path and passwords are fixed at start: replace the file, and the node reloads it"

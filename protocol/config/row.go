@@ -74,7 +74,7 @@ type row struct {
 	scope scope
 	// means is the topic config that this broker config is the default of.
 	means string
-	// atStart marks a config that takes effect through a load step, which reads it with loader.property.
+	// atStart marks a config that takes effect through a step of package loader.
 	atStart bool
 	// noEffect marks a config that is harmless to ignore; doc says why.
 	noEffect bool

@@ -33,7 +33,7 @@ func (b *Broker) ShowSecured(closed bool) {
 		if slices.ContainsFunc(listeners, func(l Listener) bool { return l.SecuredOAuth() }) {
 			mechanisms = append(mechanisms, sasl.OAuthBearer)
 		}
-		state[keyMechanism] = strings.Join(mechanisms, ",")
+		state["sasl.enabled.mechanisms"] = strings.Join(mechanisms, ",")
 	}
 	if closed && len(listeners) > 0 {
 		state = Merge(state, describeClosed(listeners))
@@ -56,7 +56,7 @@ func describeClosed(listeners []Listener) map[string]string {
 		}
 		protocols = append(protocols, l.Name+":"+string(l.Protocol))
 	}
-	bound, advertised := describeListeners(listeners)
+	bound, advertised := DescribeListeners(listeners)
 	out := map[string]string{keyListeners: bound, keyProtocols: strings.Join(protocols, ",")}
 	if advertised != "" {
 		out[keyAdvertised] = advertised

@@ -103,15 +103,6 @@ var securityRows = []row{
 		doc:   "How a Kerberos principal becomes a user name. DEFAULT applies to the realm of the node's principal."},
 }
 
-func (l *loader) security() {
-	l.s.InitialUsersFile = l.text("initial-users-file")
-	l.checkListenerSettings()
-	l.jaas()
-	l.peerSecurity()
-	l.linkTokenFiles()
-	l.s.MetricsTLS, l.s.MetricsAuth = l.boolean("metrics-tls"), l.boolean("metrics-auth")
-}
-
 // builtInClass returns a check that accepts only the named classes of Kafka's security package, or an empty value.
 func builtInClass(names ...string) func(string, value) error {
 	return func(name string, v value) error {
@@ -132,8 +123,8 @@ func anyCaseOf(allowed ...string) func(string, value) error {
 	}
 }
 
-// splitListenerKey splits listener.name.LISTENER.[MECHANISM.]KEY. key is "" for any other name.
-func splitListenerKey(name string) (listener, mechanism, key string) {
+// SplitListenerKey splits listener.name.LISTENER.[MECHANISM.]KEY. key is "" for any other name.
+func SplitListenerKey(name string) (listener, mechanism, key string) {
 	rest, ok := strings.CutPrefix(name, listenerPrefix)
 	if !ok {
 		return "", "", ""
@@ -147,10 +138,10 @@ func splitListenerKey(name string) (listener, mechanism, key string) {
 
 // listenerRow returns the row of a setting for one listener, or nil.
 func listenerRow(name string) *row {
-	_, mechanism, key := splitListenerKey(name)
+	_, mechanism, key := SplitListenerKey(name)
 	r := find(brokerRows, key)
 	ofSASL := (strings.HasPrefix(key, "sasl.") && key != "sasl.enabled.mechanisms") || key == "connections.max.reauth.ms"
-	ofListener := strings.HasPrefix(key, "ssl.") || key == "principal.builder.class" || slices.Contains(listenerTuning, key) ||
+	ofListener := strings.HasPrefix(key, "ssl.") || key == "principal.builder.class" || slices.Contains(ListenerTuning, key) ||
 		slices.ContainsFunc(securityRows, func(s row) bool { return s.name == key })
 	if r == nil || (!ofSASL && (mechanism != "" || !ofListener)) {
 		return nil
@@ -159,27 +150,6 @@ func listenerRow(name string) *row {
 	own.name = name
 	own.level = max(own.level, 4) // earlier releases have no dynamic configs for one listener
 	return &own
-}
-
-// checkListenerSettings refuses a security setting that no listener would see, such as one with a mistyped name.
-func (l *loader) checkListenerSettings() {
-	all, err := l.s.Listeners()
-	if err != nil || l.s.Role == ControllerOnly { // its file may share the brokers' settings
-		return
-	}
-	for _, name := range sortedKeys(l.s.Kafka) {
-		listener, _, key := splitListenerKey(name)
-		known := strings.EqualFold(listener, l.controller) || strings.EqualFold(listener, metricsListener) ||
-			slices.ContainsFunc(all, func(x Listener) bool { return strings.EqualFold(x.Name, listener) })
-		switch {
-		case known || listenerRow(name) == nil:
-		case slices.Contains(listenerTuning, key):
-			l.warnUnused("ignoring setting of an unknown listener", l.properties[name].origin, "")
-		default:
-			l.fail("%s: there is no listener %q; add it to listeners, or remove the setting",
-				l.properties[name].origin, strings.ToUpper(listener))
-		}
-	}
 }
 
 // Setting is the value that a security setting has for a listener.
@@ -210,7 +180,7 @@ func (l *Listener) Setting(key string) Setting { return l.MechanismSetting("", k
 func (l *Listener) MechanismSetting(mechanism, key string) Setting {
 	found, rank := Setting{key, find(brokerRows, key).def}, 0
 	for _, name := range sortedKeys(l.configs) {
-		listener, m, k := splitListenerKey(name)
+		listener, m, k := SplitListenerKey(name)
 		switch own := k == key && strings.EqualFold(listener, l.Name) && listenerRow(name) != nil; {
 		case name == key && rank == 0:
 			found = Setting{name, l.configs[name]}

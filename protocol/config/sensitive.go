@@ -1,6 +1,10 @@
 package config
 
-import "slices"
+import (
+	"slices"
+	"strings"
+	"unicode"
+)
 
 // Sensitive reports whether the value of a broker config may be a secret.
 func Sensitive(name string) bool {
@@ -31,4 +35,15 @@ func Harmless(name, text string) bool {
 		return err == nil
 	}
 	return text == r.def || slices.Contains(harmlessText, name)
+}
+
+// securityWords mark a name as that of a security setting.
+var securityWords = strings.Fields(`acl acls auth authentication authorization authorizer cert certificate
+	credentials encrypt encryption everyone jaas kerberos keystore ldap mtls oauth oauthbearer password principal
+	rbac sasl scram secret secure security ssl super superusers tls token truststore`)
+
+// LooksLikeSecurity reports whether a name, known or not, seems to be that of a security setting.
+func LooksLikeSecurity(key string) bool {
+	words := strings.FieldsFunc(strings.ToLower(key), func(r rune) bool { return !unicode.IsLetter(r) })
+	return slices.ContainsFunc(words, func(w string) bool { return slices.Contains(securityWords, w) })
 }

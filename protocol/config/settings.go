@@ -1,6 +1,7 @@
 package config
 
 import (
+	"log/slog"
 	"strconv"
 	"time"
 )
@@ -120,7 +121,7 @@ type Settings struct {
 // identity returns the broker configs that DescribeConfigs derives from the command line.
 func (s *Settings) identity() map[string]string {
 	m := map[string]string{
-		"listeners": "PLAINTEXT://" + hostPort(s.BindAddr, s.KafkaPort),
+		"listeners": "PLAINTEXT://" + HostPort(s.BindAddr, s.KafkaPort),
 		"log.dir":   s.DataDir,
 		"log.dirs":  s.DataDir,
 	}
@@ -129,10 +130,52 @@ func (s *Settings) identity() map[string]string {
 		m["broker.id"] = m["node.id"]
 	}
 	if s.AdvertisedHost != "" {
-		m["advertised.listeners"] = "PLAINTEXT://" + hostPort(s.AdvertisedHost, s.AdvertisedPort)
+		m["advertised.listeners"] = "PLAINTEXT://" + HostPort(s.AdvertisedHost, s.AdvertisedPort)
 	}
 	if s.Rack != "" {
 		m["broker.rack"] = s.Rack
 	}
 	return m
+}
+
+// Notice is a log line about the settings, to be written once at start.
+type Notice struct {
+	Level   slog.Level
+	Message string
+	Attrs   []slog.Attr
+	// SetupIgnored marks a warning about a setup for Kafka that may well be harmless.
+	SetupIgnored bool
+}
+
+// AdviceKey is the attribute of a Notice that says what to do.
+const AdviceKey = "advice"
+
+// Role is a node's part in its cluster.
+type Role int
+
+// The roles.
+const (
+	Combined       Role = iota // it holds partitions, and votes on metadata as needed
+	ControllerOnly             // it votes, and has neither partitions nor clients
+	BrokerOnly                 // it joins through Peers or Join, without a vote
+)
+
+// Joins reports whether a blank node asks a running cluster to admit it.
+func (s *Settings) Joins() bool { return s.Join != "" || s.Role == BrokerOnly }
+
+// ConsoleMode says what the web console and its API may do.
+type ConsoleMode string
+
+// The modes of the console.
+const (
+	ConsoleOn       ConsoleMode = "on"
+	ConsoleReadOnly ConsoleMode = "read-only"
+	ConsoleOff      ConsoleMode = "off"
+)
+
+// ConsoleOIDC is the console's client at the identity provider. It is zero if there is none.
+type ConsoleOIDC struct {
+	ClientID, ClientSecret string
+	Scopes                 []string
+	Audience               string
 }

@@ -29,8 +29,8 @@ func (s *Settings) Shared() map[string]string {
 			return r.means != "" && text == r.canonicalDefault()
 		})
 	}
-	if _, set := out[tieringSwitch]; !set && s.ObjectStore != "" {
-		out[tieringSwitch] = "true"
+	if _, set := out[TieringSwitch]; !set && s.ObjectStore != "" {
+		out[TieringSwitch] = "true"
 	}
 	for _, name := range s.Provided {
 		if _, set := out[name]; set && find(brokerRows, name).freeText() {

@@ -116,3 +116,18 @@ func TestRowsAreSound(t *testing.T) {
 		}
 	}
 }
+
+func FuzzParseListeners(f *testing.F) {
+	f.Add("PLAINTEXT://:9092, a_b://[::1]:1,X://host.example:65535")
+	f.Fuzz(func(t *testing.T, text string) {
+		all, _ := ParseListeners(keyListeners, text)
+		for _, e := range all {
+			if strings.Contains(e.Host, ",") {
+				t.Fatalf("host %q", e.Host)
+			}
+			if again, err := ParseListeners(keyListeners, e.String()); err != nil || again[0] != e {
+				t.Fatalf("%v reads back as %v, %v", e, again, err)
+			}
+		}
+	})
+}

@@ -2,14 +2,13 @@ package config
 
 import (
 	"cmp"
-	"log/slog"
-	"strings"
 	"time"
 )
 
 const (
-	tieringSwitch = "remote.log.storage.system.enable"
-	needsStore    = "Tiered storage needs --object-store; all data stays on the local disk."
+	// TieringSwitch is the broker config that allows tiered topics, and NeedsStore says why it may have no effect.
+	TieringSwitch = "remote.log.storage.system.enable"
+	NeedsStore    = "Tiered storage needs --object-store; all data stays on the local disk."
 	// sameAsTotalRetention is the value of local.retention.ms or .bytes that means "use retention.ms or .bytes".
 	sameAsTotalRetention = -2
 )
@@ -73,7 +72,7 @@ var tieringRows = []row{
 		means: "remote.copy.lag.bytes"},
 	{name: "log.remote.copy.lag.ms", level: 4, scope: compared, typ: TypeLong, def: "0", check: atLeast(-1), update: clusterWide,
 		means: "remote.copy.lag.ms"},
-	{name: tieringSwitch, scope: compared, typ: TypeBoolean, def: "false",
+	{name: TieringSwitch, scope: compared, typ: TypeBoolean, def: "false",
 		broker: func(b *Broker, v value) { b.Tiering.Enabled = v.num != 0 },
 		doc:    "Allows tiered topics. --object-store turns it on, unless it is set to false."},
 	{name: "remote.log.manager.copy.max.bytes.per.second", typ: TypeLong, def: neverText, update: clusterWide,
@@ -94,18 +93,11 @@ var tieringRows = []row{
 		doc:    "How long an object stays in the object store after a sweep has found that nothing needs it."},
 }
 
-func (l *loader) tiering() {
-	if p := l.properties[tieringSwitch]; strings.EqualFold(p.value, "true") && l.text("object-store") == "" {
-		l.notice(slog.LevelWarn, "setting has no effect", slog.String("setting", p.origin),
-			slog.String("detail", needsStore))
-	}
-}
-
 // useStore records that the node has an object store, which turns tiered storage on by default.
 func (b *Broker) useStore() {
 	b.Tiering.Store = true
-	if _, set := b.from.static[tieringSwitch]; !set {
-		b.from.identity[tieringSwitch] = "true"
+	if _, set := b.from.static[TieringSwitch]; !set {
+		b.from.identity[TieringSwitch] = "true"
 	}
 }
 
@@ -118,9 +110,9 @@ func IgnoredTiering(configs map[string]string, b *Broker) []Ignored {
 	switch t, _ := EffectiveTopic(configs, b); {
 	case !t.Tier.Enabled:
 	case !b.Tiering.Store:
-		return []Ignored{{name, needsStore, true}}
+		return []Ignored{{name, NeedsStore, true}}
 	case !b.Tiering.Enabled:
-		return []Ignored{{name, tieringSwitch + " is false; nothing is uploaded.", true}}
+		return []Ignored{{name, TieringSwitch + " is false; nothing is uploaded.", true}}
 	case t.Compact:
 		return []Ignored{{name, "Compacted topics are not uploaded.", true}}
 	}
@@ -164,7 +156,7 @@ var tieringRules = []func(*Topic, *Broker) error{
 			return nil
 		}
 		return refuse("remote.storage.enable", "Tiered Storage functionality is disabled in the broker: %s is false.",
-			tieringSwitch)
+			TieringSwitch)
 	},
 	func(t *Topic, _ *Broker) error {
 		if !t.Compact {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"chronik/cmd/chronik-server/internal/loader"
 	"chronik/protocol/config"
 	"chronik/protocol/keystore"
 	"chronik/protocol/sasl"
@@ -204,9 +205,9 @@ func parseClientFile(text []byte) (map[string]string, error) {
 	literal := func(text []byte) []byte { return bytes.ReplaceAll(text, []byte(`\`), []byte(`\\`)) }
 	text = []byte(strings.Join(textfile.Lines(text), "\n"))
 	if librdkafkaKey.Match(text) && !javaKey.Match(text) {
-		return config.ParseProperties(literal(text))
+		return loader.ParseProperties(literal(text))
 	}
-	return config.ParseProperties(librdkafkaKey.ReplaceAllFunc(text, literal))
+	return loader.ParseProperties(librdkafkaKey.ReplaceAllFunc(text, literal))
 }
 
 // normalize gives each property one name, whether the file is for Java or for librdkafka.

@@ -4,13 +4,14 @@ import (
 	"os"
 	"strings"
 
+	"chronik/cmd/chronik-server/internal/loader"
 	"chronik/protocol/config"
 )
 
 // resolveAsJava applies config providers and, if the properties ask for SASL without naming a login, the KafkaClient
 // section of the JAAS file.
 func resolveAsJava(p map[string]string) error {
-	g := config.Given{Environ: os.Environ(), ReadFile: os.ReadFile}
+	g := loader.Given{Environ: os.Environ(), ReadFile: os.ReadFile}
 	if err := g.Resolve(p); err != nil {
 		return err
 	}

@@ -6,13 +6,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"chronik/protocol/config"
+	"chronik/cmd/chronik-server/internal/loader"
 )
 
 // legacyProperty returns the password in a client's file as earlier releases parsed it, with every backslash as an escape,
 // or "".
 func legacyProperty(text []byte) string {
-	p, err := config.ParseProperties(text)
+	p, err := loader.ParseProperties(text)
 	if err != nil || normalize(p) != nil {
 		return ""
 	}

@@ -1,7 +1,7 @@
 // Package node runs a broker as a process, with the real clock, disk and network, until a signal stops it.
 //
 //	run.go       Serve: start, banner and shutdown
-//	settings.go  the sources of settings, which package config defines
+//	settings.go  the sources of settings, which package loader reads
 //	check.go     --check-config
 //	controller_socket.go  answers --bootstrap-controller of Kafka's tools in the image
 //	refusals.go  translates the broker's errors into the flag at fault and the remedy

@@ -14,6 +14,7 @@ import (
 	"chronik/actors/node/health/remedy"
 	"chronik/actors/objectstore/restore"
 	"chronik/actors/offline/repair"
+	"chronik/cmd/chronik-server/internal/loader"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/config"
 	"chronik/wal"
@@ -33,7 +34,7 @@ func refusal(err error, s *config.Settings) error {
 		return err
 	case s.InImage && deniedIn(s.DataDir, err):
 		return fmt.Errorf("user %d cannot write to the data directory %s: %w; %s", os.Getuid(), s.DataDir, err,
-			config.VolumeRemedy)
+			loader.VolumeRemedy)
 	case s.InImage && errors.Is(err, syscall.EROFS):
 		return fmt.Errorf("%w; mount a writable volume there", err)
 	case errors.As(err, &setting):

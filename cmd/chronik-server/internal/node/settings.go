@@ -13,15 +13,16 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/node/health"
+	"chronik/cmd/chronik-server/internal/loader"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/config"
 	"chronik/wal/vfs"
 )
 
 // sources returns the inputs of the settings.
-func sources(c *cli.Context, mode config.Mode) config.Given {
+func sources(c *cli.Context, mode config.Mode) loader.Given {
 	hostname, _ := os.Hostname() // settings that need it report an empty one
-	g := config.Given{Mode: mode, ExplicitMode: c.Command.Name == "standalone" || mode == config.RaftCluster,
+	g := loader.Given{Mode: mode, ExplicitMode: c.Command.Name == "standalone" || mode == config.RaftCluster,
 		Flags: given(c), Environ: os.Environ(), Hostname: cmp.Or(os.Getenv("HOSTNAME"), hostname),
 		ReadFile: readSmallFile, EvalSymlinks: filepath.EvalSymlinks, Claim: claimDir}
 	if c.Bool(CheckFlag) || c.Bool(DataDirFlag) {
@@ -35,7 +36,7 @@ func sources(c *cli.Context, mode config.Mode) config.Given {
 
 // settings combines the command line, the environment and the config file.
 func settings(c *cli.Context, mode config.Mode) (*config.Settings, error) {
-	s, err := config.Load(sources(c, mode))
+	s, err := loader.Load(sources(c, mode))
 	if err != nil {
 		return nil, term.Usage("%v", err)
 	}
@@ -49,7 +50,7 @@ func readSmallFile(name string) ([]byte, error) {
 		return nil, err
 	}
 	defer func() { _ = f.Close() }()
-	return io.ReadAll(io.LimitReader(f, config.MaxFileSize+1))
+	return io.ReadAll(io.LimitReader(f, loader.MaxFileSize+1))
 }
 
 const OverrideFlag = "override"

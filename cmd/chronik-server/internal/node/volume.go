@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"chronik/cmd/chronik-server/internal/loader"
 	"chronik/protocol/config"
 	"chronik/wal/vfs"
 )
@@ -49,7 +50,7 @@ func claimDir(dir string) error {
 		_ = unix.Close(fd)
 	}
 	if errors.Is(err, unix.EWOULDBLOCK) {
-		return config.ErrClaimed
+		return loader.ErrClaimed
 	}
 	return err
 }
@@ -66,8 +67,8 @@ func checkWritable(dir string) error {
 // DataDirFlag makes Serve print the data directory instead of running a node. The image's scripts use it.
 const DataDirFlag = "print-data-dir"
 
-func printDataDir(w io.Writer, g config.Given) error {
-	dir, err := config.DataDir(g)
+func printDataDir(w io.Writer, g loader.Given) error {
+	dir, err := loader.DataDir(g)
 	if err == nil {
 		_, err = fmt.Fprintln(w, dir)
 	}
