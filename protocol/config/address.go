@@ -2,21 +2,14 @@ package config
 
 import (
 	"fmt"
+	"net"
 	"net/netip"
 	"strconv"
 	"strings"
 )
 
-// bracket returns a host as it is written before a colon, which means an IPv6 address in brackets.
-func bracket(host string) string {
-	if strings.Contains(host, ":") {
-		return "[" + host + "]"
-	}
-	return host
-}
-
 // HostPort joins a host and a port.
-func HostPort(host string, port int) string { return bracket(host) + ":" + strconv.Itoa(port) }
+func HostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
 // ParsePort parses a port number of at least low.
 func ParsePort(text string, low int) (int, error) {

@@ -46,9 +46,7 @@ func AlterBroker(configs map[string]string, name string, op int8, text string) (
 
 func alter(configs map[string]string, r *row, current string, op int8, text string) (map[string]string, error) {
 	out := make(map[string]string, len(configs)+1)
-	for k, v := range configs {
-		out[k] = v
-	}
+	maps.Copy(out, configs)
 	switch op {
 	case OpSet:
 		out[r.name] = text

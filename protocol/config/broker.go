@@ -148,7 +148,7 @@ var generalRows = []row{
 		doc:    "Also serve kafka_exporter's series under their names, for existing dashboards and alerts."},
 	{name: "min.insync.replicas", scope: highest, typ: TypeInt, def: "1", means: "min.insync.replicas", update: clusterWide},
 	{name: "node.id", scope: perNode, typ: TypeInt, none: true, why: identity("--node-id"), doc: "Id of this node; same as --node-id."},
-	{name: "node.memory.bytes", scope: perNode, own: true, typ: TypeLong, def: "-1", check: memoryOrAuto,
+	{name: "node.memory.bytes", scope: perNode, own: true, typ: TypeLong, def: "-1", check: minusOneOr(atLeast(leastMemory)),
 		broker: func(b *Broker, v value) { b.Memory = max(v.num, 0) },
 		doc: "Memory of the node, from which its limits on requests, partitions, groups and producers are derived; " +
 			"-1: the lowest of the cgroup's limit, 5/4 of GOMEMLIMIT and the machine's memory."},
@@ -221,12 +221,7 @@ func positive(name string, v value) error {
 	return nil
 }
 
-func positiveOrAuto(name string, v value) error {
-	if v.num == -1 {
-		return nil
-	}
-	return between(1, 1<<15-1)(name, v)
-}
+var positiveOrAuto = minusOneOr(between(1, 1<<15-1))
 
 func unlimitedOrPositive(name string, v value) error {
 	if v.num < -1 || v.num == 0 {

@@ -187,6 +187,16 @@ func between(low, high int64) func(string, value) error {
 	}
 }
 
+// minusOneOr also accepts -1, which stands for a default or for no limit.
+func minusOneOr(check func(string, value) error) func(string, value) error {
+	return func(name string, v value) error {
+		if v.num == -1 {
+			return nil
+		}
+		return check(name, v)
+	}
+}
+
 func oneOf(allowed ...string) func(string, value) error {
 	return func(name string, v value) error {
 		if slices.Contains(allowed, v.text) {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"unicode"
@@ -21,12 +22,7 @@ var harmlessText = []string{"advertised.listeners", "authorizer.class.name", "br
 // Harmless reports whether the value of a broker or topic config is known to be no secret. Free text is not: a URL, a
 // rule or a path may hold one.
 func Harmless(name, text string) bool {
-	r := findBroker(name)
-	for _, rows := range [][]row{topicRows, ownTopicRows} {
-		if i := slices.IndexFunc(rows, func(r row) bool { return r.name == name }); i >= 0 {
-			r = &rows[i]
-		}
-	}
+	r := cmp.Or(find(ownTopicRows, name), find(topicRows, name), findBroker(name))
 	if r == nil || r.typ == TypePassword {
 		return false
 	}

@@ -53,13 +53,6 @@ func TableOf(overrides map[string]string) TopicTable {
 // Standalone reports whether the node runs without raft-cluster.
 func (b *Broker) Standalone() bool { return b.settings != nil && b.settings.Mode == Standalone }
 
-func positiveOrUnlimited(name string, v value) error {
-	if v.num == -1 {
-		return nil
-	}
-	return atLeast(1)(name, v)
-}
-
 var plainTableName, awsRegion = regexp.MustCompile(`^([a-z_][a-z0-9_]*)?$`), regexp.MustCompile(`^[a-z0-9-]+$`)
 
 // tableName accepts the names that every engine and catalog can use.

@@ -25,7 +25,7 @@ var topicRows = []row{
 			t.CompactionDeferred = false
 		},
 		doc: "delete discards old segments by retention.ms and retention.bytes; compact keeps the latest record of each key. Both may be given."},
-	{name: "compression.gzip.level", typ: TypeInt, def: "-1", check: gzipLevel,
+	{name: "compression.gzip.level", typ: TypeInt, def: "-1", check: minusOneOr(between(1, 9)),
 		topic: func(t *Topic, v value) { t.GzipLevel = int(v.num) },
 		doc:   "Level for compression.type=gzip; -1 is the codec's default."},
 	{name: "compression.lz4.level", typ: TypeInt, def: "9", check: between(1, 17),
@@ -158,7 +158,7 @@ var ownTopicRows = []row{
 	{name: TableEnable, level: 5, typ: TypeBoolean, def: "false",
 		topic: func(t *Topic, v value) { t.Table.Enabled = v.num != 0 },
 		doc:   "Keeps the topic's records in an Iceberg table too. Retention and compaction wait for it."},
-	{name: TableRetention, level: 5, typ: TypeLong, def: "-1", check: positiveOrUnlimited,
+	{name: TableRetention, level: 5, typ: TypeLong, def: "-1", check: minusOneOr(atLeast(1)),
 		topic: func(t *Topic, v value) { t.Table.Retention = clampDuration(v.num, ms) },
 		doc:   "A file leaves the Iceberg table when its newest record is older than this; -1: unlimited."},
 	{name: TableSnapshots, level: 5, typ: TypeLong, def: "21600000", check: atLeast(1),
@@ -185,13 +185,6 @@ var ownTopicRows = []row{
 	{name: ValidationMode, level: 4, typ: TypeString, def: "enforce", check: oneOf("enforce", "report"),
 		topic: func(t *Topic, v value) { t.Validation.ReportOnly = v.text == "report" },
 		doc:   "enforce refuses a batch that fails schema validation; report stores it, and only counts."},
-}
-
-func gzipLevel(name string, v value) error {
-	if v.num == -1 {
-		return nil
-	}
-	return between(1, 9)(name, v)
 }
 
 func ratio(name string, v value) error {
