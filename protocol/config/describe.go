@@ -35,7 +35,7 @@ func (l *layers) values(names []string) (out []Synonym) {
 	l.each(func(m map[string]string, s Source) {
 		for _, n := range names {
 			if v, ok := m[n]; ok {
-				out = append(out, Synonym{n, &v, s})
+				out = append(out, Synonym{n, new(v), s})
 			}
 		}
 	})

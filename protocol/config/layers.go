@@ -33,7 +33,7 @@ func (l *layers) each(f func(m map[string]string, s Source)) {
 func (l *layers) resolve(name string) (text *string, source Source) {
 	l.each(func(m map[string]string, s Source) {
 		if v, ok := m[name]; ok && text == nil {
-			text, source = &v, s
+			text, source = new(v), s // &v would allocate for every layer
 		}
 	})
 	if r := find(brokerRows, name); text == nil && r != nil && !r.none {

@@ -94,20 +94,20 @@ func (c *Command) Walk(visit func(path string, c *Command)) {
 }
 
 // Build returns the subcommands for the parser. Options store their parsed values, so a tree can parse only one command
-// line. If args are given, help is rendered only for the commands that they name, since rendering takes most of Build's
+// line. If args are given, the commands that they do not name get only a name and a summary, which saves most of Build's
 // time.
 func (c *Command) Build(args ...string) []*cli.Command { return c.build(program, args) }
 
 func (c *Command) build(path string, args []string) (out []*cli.Command) {
 	for _, sub := range c.Subcommands {
-		path := path + " " + sub.Name
-		var help string
-		if args == nil || slices.Contains(args, sub.Name) {
-			help = sub.help(path)
+		if args != nil && !slices.Contains(args, sub.Name) {
+			out = append(out, &cli.Command{Name: sub.Name, Usage: sub.Summary})
+			continue
 		}
+		path := path + " " + sub.Name
 		out = append(out, &cli.Command{
 			Name: sub.Name, Usage: sub.Summary, Flags: sub.flags(), Subcommands: sub.build(path, args),
-			CustomHelpTemplate: help, HideHelpCommand: true,
+			CustomHelpTemplate: sub.help(path), HideHelpCommand: true,
 			Action: func(line *cli.Context) error { return sub.withExitCode(sub.execute(line)) },
 			OnUsageError: func(line *cli.Context, err error, nested bool) error {
 				return sub.withExitCode(term.WrongUsage(line, err, nested))
