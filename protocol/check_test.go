@@ -72,6 +72,7 @@ func TestTruncatedRequests(t *testing.T) {
 
 // For any change of a request, Check must be quick, and an accepted request must decode within its cost.
 func TestMutatedRequests(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	everyVersion(func(key, version int16) {
 		r := rand.New(rand.NewPCG(uint64(version), uint64(key)))
 		for range 60 {

@@ -222,6 +222,7 @@ func random(seed uint64, early bool) *lab {
 }
 
 func TestRandom(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	applied := 0
 	for seed := range uint64(*seeds) {
 		cryptotest.SetGlobalRandom(t, seed)

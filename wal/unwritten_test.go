@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs"
 	"chronik/wal/vfs/memfs"
@@ -92,6 +93,7 @@ func TestSmallRoundsLeaveUnwrittenFile(t *testing.T) {
 
 // TestChangingLoad checks that no sequence of loads makes the log write more zeros than data, or lose an entry.
 func TestChangingLoad(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	for seed := range uint64(10) {
 		rng, disk := rand.New(rand.NewPCG(seed, 1)), memfs.NewMem()

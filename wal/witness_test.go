@@ -7,6 +7,7 @@ import (
 	"path"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs/memfs"
 )
@@ -82,6 +83,7 @@ func TestIncompleteLogIsRefused(t *testing.T) {
 
 // No crash, and no earlier version of the witness, makes a complete log look incomplete.
 func TestCompleteLogIsAccepted(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	disk := memfs.NewMem()
 	rng := rand.New(rand.NewPCG(1, 1))
 	s := newScript(1)

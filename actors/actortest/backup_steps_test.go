@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/objectstore"
 )
 
@@ -39,6 +40,7 @@ func TestBackupNamesANodeWithoutStore(t *testing.T) {
 
 // Leaders are confirmed after the hold. One that was replaced by then may have captured a stale position.
 func TestBackupConfirmsLeadersAfterTheCut(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	b, _, checker, task := stalledCut(t, 1, "10000")
 	for _, topic := range []string{"t", ledgerTopic} { // the workload may have left some partitions with one replica
 		for _, p := range b.Nodes[0].View().Image().Topics[topic].Partitions {

@@ -316,6 +316,7 @@ func (b *backedUp) succeedsAfter(task admincall.BackupTask, checker *Backups, fa
 
 // TestBackupHoldExpires tries seeds until a transaction waits for the hold: in some, no producer is about to end one.
 func TestBackupHoldExpires(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	resumed := false
 	for seed := uint64(1); !resumed && seed <= 16; seed++ {
 		t.Run("", func(t *testing.T) {
@@ -336,6 +337,7 @@ func TestBackupHoldExpires(t *testing.T) {
 }
 
 func TestBackupCoordinatorChangesDuringHold(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	b, _, checker, task := stalledCut(t, 1, "10000")
 	for _, p := range b.Nodes[0].View().Image().Topics[transaction.TopicName].Partitions {
 		b.leader(p.Group).Transfer(p.Group)
@@ -344,6 +346,7 @@ func TestBackupCoordinatorChangesDuringHold(t *testing.T) {
 }
 
 func TestBackupTopicDeletedDuringCut(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	b, _, checker, task := stalledCut(t, 1, "10000")
 	b.Nodes[0].ask(t, message.CmdDeleteTopics, message.DeleteTopics{Topics: []message.TopicName{{Name: "far"}}})
 	b.succeedsAfter(task, checker, "")
@@ -450,6 +453,7 @@ func TestBackupNodeLostDuringCut(t *testing.T) {
 
 // TestBackupWaitsForDecisions: the disks stall while a transaction is being decided.
 func TestBackupWaitsForDecisions(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	if !slices.ContainsFunc([]uint64{1, 2, 3, 4}, func(seed uint64) bool { return cutDuringStall(t, seed) }) {
 		t.Error("no cut began during the stall")
 	}

@@ -27,6 +27,7 @@ func (c *Cluster) measureTraffic(during func()) traffic {
 
 // TestClusterSizeCost prints the table of benchmarks.md, and checks that a node's cost is linear in its peers.
 func TestClusterSizeCost(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	const seconds = 2
 	t.Log("| Nodes | Links | Idle node, per second | Metadata leader, per second | The same with ACLs | " +
 		"New topic: metadata leader | New topic: all nodes |")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/share"
@@ -112,6 +113,7 @@ func (s *letterScene) blocked(text string) {
 
 // TestDeadLettersSurviveKills cuts the power of leaders a few steps after an acknowledgement. No member reads on.
 func TestDeadLettersSurviveKills(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	s := newLetterScene(t, nil, takesLetters)
 	for offset := range int64(24) {
 		value, cause := fmt.Sprint("v", offset), "rejected"

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/group"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
@@ -42,6 +43,7 @@ func answerOf[R kmsg.Response](u unequal, n *Node, req kmsg.Request) (answer R) 
 }
 
 func TestIdleStateGivesWayOnlyIfAllowed(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for setting, c := range map[string]struct {
 		advice  remedy.Entry
 		refusal kerror.Code

@@ -44,6 +44,7 @@ func startLoss(t *testing.T, seed uint64, nodes int) (*lossClients, *Faults) {
 // again. In odd seeds faults go on meanwhile; in even ones the survivors were in sync, so nothing may be lost.
 // Then the nodes return, with their old data or with none.
 func TestSimulationUncleanElection(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	suite.Seeds(t, 2, 40, func(t *testing.T, seed uint64) {
 		w, f := startLoss(t, seed, 5)
 		c, inSync := w.c, seed%2 == 0
@@ -92,6 +93,7 @@ func TestSimulationUncleanElection(t *testing.T) {
 // TestSimulationRecover: all nodes but one are lost. The survivor is recovered, with power cuts in the middle of
 // that and of its start. The old nodes return and must stay out; with empty disks they join.
 func TestSimulationRecover(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	suite.Seeds(t, 2, 40, func(t *testing.T, seed uint64) {
 		w, f := startLoss(t, seed, []int{3, 5}[seed%2])
 		c := w.c

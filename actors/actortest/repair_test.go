@@ -139,6 +139,7 @@ func (r *repairRun) fetchAll() map[int64]string {
 
 // After a repair, a single node serves exactly the records that the plan did not give up, and takes new ones.
 func TestRepairKeepsWhatIsIntact(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for name, c := range map[string]struct {
 		mostLost int
 		damage   func(*repairRun)

@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
 	"chronik/actors/node/health"
@@ -67,6 +68,7 @@ func (o *outdating) strays() (c message.ResolveStrays) {
 
 // One broker loses a running topic with a snapshot. The others have deleted it long ago, or find it at their start.
 func TestStraysAreKept(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, x := range []struct{ deleted, discard bool }{{false, false}, {true, false}, {false, true}} {
 		t.Run(fmt.Sprintf("%+v", x), func(t *testing.T) {
 			o := newOutdating(t, 1, 1)

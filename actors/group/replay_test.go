@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
@@ -155,6 +156,7 @@ func TestAssignmentOfAPastGeneration(t *testing.T) {
 // state, generations never decrease, a generation never has two assignments, and every call is answered
 // once.
 func TestRandomHistories(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range uint64(200) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
 		r := newRig(t)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
@@ -186,6 +187,7 @@ func (a anything) request(c net.Conn) error {
 
 // TestAnything: whatever clients request, each request gets a response, and the node keeps running.
 func TestAnything(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	c, err := Start(Options{Dir: t.TempDir(), Configs: map[string]string{"group.initial.rebalance.delay.ms": "0"}, Fatal: func(_ int, why string) { t.Error(why) }})
 	if err != nil {
 		t.Fatal(err)

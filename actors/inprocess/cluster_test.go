@@ -6,6 +6,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 // TestStoppedNodeHangsUp: when a node stops, the connections of its clients are closed, as when a server's
@@ -56,6 +58,7 @@ func TestAutopilotAdvisesUnlessConfigured(t *testing.T) {
 
 // TestStartAwaitsAddresses: the first snapshot has only the address of the node that formed the cluster.
 func TestStartAwaitsAddresses(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	c, err := Start(Options{Dir: t.TempDir(), Nodes: 3})
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/cmd/chronik-server/credentials"
 	"chronik/protocol/batch"
 	"chronik/protocol/sasl"
@@ -68,6 +69,7 @@ func TestOneUserLeavesConnections(t *testing.T) {
 }
 
 func TestOneUserLeavesCoordinatorMemory(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	s := startSecured(t, 1, map[string]string{"node.memory.bytes": "134217728", "offsets.topic.num.partitions": "1",
 		"transaction.state.log.num.partitions": "1"})

@@ -57,6 +57,7 @@ func TestHTTPIsOptIn(t *testing.T) {
 
 // TestHTTPFollowsItsNode is not parallel, because another test could take the ports of the stopped node.
 func TestHTTPFollowsItsNode(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	c := startWith(t, Options{Nodes: 3, HTTP: true})
 	urls := c.URLs()
 	if err := c.StopNode(3); err != nil {

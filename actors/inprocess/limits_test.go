@@ -105,6 +105,7 @@ func fill(t *testing.T, create func(string) error, want error) int {
 }
 
 func TestGroupsAndTransactionalIDsAreLimited(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	dir := t.TempDir()
 	l := startLimited(t, dir, 1, 48)

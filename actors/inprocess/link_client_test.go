@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/pki"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/link/kafkaclient"
@@ -76,6 +77,7 @@ func startTokenServer(t *testing.T) (*httptest.Server, []byte) {
 }
 
 func TestLinkClientNamesWhatIsWrong(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	idp, keys := startTokenServer(t)
 	s := startSecured(t, 1, map[string]string{"sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-512,OAUTHBEARER",

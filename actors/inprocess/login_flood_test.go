@@ -20,6 +20,7 @@ import (
 // TestWrongPasswordsStarveNobody: while many clients retry a wrong password, one that has logged in does not wait
 // behind them, and neither does a SCRAM login. If they did, each of their requests would see a whole round of failures.
 func TestWrongPasswordsStarveNobody(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	s, clients := startSecured(t, 1, nil), suite.Size(t, 50, 1000)
 	s.alterUser("ann", sasl.SHA512, "hush")

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -39,6 +40,7 @@ func expectPost(t *testing.T, url, contentType, body string, status int) {
 const intSchema = `{"schema":"\"int\""}`
 
 func TestRegistry(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	c := startWith(t, Options{Nodes: 2, HTTP: true})
 	urls, admin := c.RegistryURLs(), kadm.NewClient(clientOf(t, c.Addrs()[0]))

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
@@ -72,6 +73,7 @@ func TestPlaceTwoRacks(t *testing.T) {
 // TestPlaceProperties: whatever the racks, none gets a second replica of a partition while another one has a
 // node without any. Leaders are spread evenly, and so are the replicas within a rack.
 func TestPlaceProperties(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range uint64(500) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		racks := make([]string, 1+r.IntN(9))

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/config"
@@ -105,6 +106,7 @@ func TestOlderTopicsMayImprove(t *testing.T) {
 
 // TestNoCommandBreaksARule sends random commands, some with several topics.
 func TestNoCommandBreaksARule(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	accepted := 0
 	for seed := range uint64(20) {
 		random, l := rand.New(rand.NewPCG(seed, 0)), ruledLeader(t)

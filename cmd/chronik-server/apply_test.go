@@ -41,6 +41,7 @@ func (s linkSide) file(text string) { writeFiles(s.T, map[string]string{"cluster
 const applyYes, applyDry = "apply -f cluster.yaml --yes", "apply -f cluster.yaml --dry-run"
 
 func TestApplyAndExport(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	enterSchemaFiles(t)
 	t.Setenv("BOB", "s3cr3t")
 	s := linkSide{t, startNode(t)}

@@ -142,6 +142,7 @@ func TestEveryCommandHasHelp(t *testing.T) {
 }
 
 func TestEveryClientCommandHasTheCommonOptions(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Setenv("CHRONIK_CLIENT_PASSWORD", "secret")
 	eachClientCommand(t, func(t *testing.T, path string, c *command.Command) {
 		line, user := path+" "+c.Example+" --timeout 7s", ""
@@ -186,6 +187,7 @@ func TestTimeoutBoundsEachStep(t *testing.T) {
 }
 
 func TestConfirmationWithoutTerminal(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	if term.IsTerminal(os.Stdin) {
 		t.Skip("standard input is a terminal")
 	}

@@ -5,10 +5,12 @@ import (
 	"path/filepath"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/inprocess"
 )
 
 func TestPasswordFilesOfReleasesStillLogIn(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	c, err := inprocess.Start(inprocess.Options{Dir: t.TempDir(), Configs: map[string]string{
 		"listeners": "SASL_PLAINTEXT://:1", "sasl.enabled.mechanisms": "PLAIN",
 		"listener.name.sasl_plaintext.plain.sasl.jaas.config": "org.apache.kafka.common.security.plain.PlainLoginModule " +

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/inprocess"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
@@ -19,6 +20,7 @@ import (
 )
 
 func TestDestructiveCommandsChangeNothingWithoutYes(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	if term.IsTerminal(os.Stdin) {
 		t.Skip("standard input is a terminal")
 	}

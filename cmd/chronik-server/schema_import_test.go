@@ -5,9 +5,12 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"chronik/actors/actortest/suite"
 )
 
 func TestSchemaImport(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	enterSchemaFiles(t)
 	source := startRegistry(t, "schema register money money.proto", "schema register bill bill.proto --reference money.proto=money",
 		"schema register o order.avsc", "schema register o order2.avsc --metadata a=b", "schema register :.c:k key.json",

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 const testLimit = 64 << 20
@@ -68,6 +70,7 @@ func (h *history) mergeAll(t *testing.T, now time.Time, limit int64) {
 }
 
 func TestMergesKeepFilesFew(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for name, c := range map[string]struct {
 		workload workload
 		inOrder  bool

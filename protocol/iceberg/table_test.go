@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 func TestNames(t *testing.T) {
@@ -38,6 +40,7 @@ func TestNames(t *testing.T) {
 
 // Random commits are compared with a model, while a sweep deletes all that the table does not name.
 func TestRandomCommits(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range uint64(2) {
 		f := newFixture(t, seed)
 		r := f.rand

@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"chronik/actors/actortest/suite"
 )
 
 func nest(n int, before, inner, after string) string {
@@ -105,6 +107,7 @@ func TestProtobufDecodingIsBounded(t *testing.T) {
 }
 
 func TestLargeSchemasFit(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, d := range []Definition{
 		define(Avro, record(chain(5000, `{"name":"f@","type":["null","string"]}`, ","))),
 		define(Avro, "["+chain(1000, `{"name":"E@","type":"record","fields":[]}`, ",")+"]"),

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/batch"
 	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs/memfs"
@@ -37,6 +38,7 @@ func compactParts(t *testing.T, s *Segments, job CleanJob, parts int) (last *Cle
 
 // Compactions of random histories are interrupted between their parts, while the log grows and tombstones expire.
 func TestInterruptedCompactions(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	interrupted := 0
 	for seed := range uint64(8) {

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/wal"
 	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs/memfs"
@@ -93,6 +94,7 @@ func (c *copying) step(leader *SegmentReader, upTo wal.Index) error {
 // state or the finished copy, and the copied data up to the last stored progress, which can be continued or
 // reverted.
 func TestCopy(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	resumed, reverted := 0, 0
 	for _, logStart := range []int64{0, 12} {
 		disk, f, want := leaderSegments(t, logStart)

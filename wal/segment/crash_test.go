@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/wal"
 	"chronik/wal/internal/disktest"
 	"chronik/wal/vfs/memfs"
@@ -14,6 +15,7 @@ import (
 // fails at any operation of the next process, which cleans up and continues. The manifest that is in force
 // then must not need anything that the killed process had not synced.
 func TestKilledThenPowerLossOfSegments(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	disk := memfs.NewMem()
 	total := disktest.CrashAt(disk, 1<<30)
 	compactions(disk, 1)

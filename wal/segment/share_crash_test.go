@@ -58,6 +58,7 @@ func TestSharingSurvivesCrashes(t *testing.T) {
 // TestSharingSurvivesRestarts has many short lives on one disk. Each is killed or loses power, so that a life also
 // builds on what the one before left in the page cache.
 func TestSharingSurvivesRestarts(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	for seed := range uint64(suite.Size(t, 12, 400)) {
 		disk := memfs.NewMem()

@@ -128,6 +128,7 @@ func checkRefused(t *testing.T, disk *memfs.Mem, st *SegmentState, h *history, r
 // TestTxnRestoreFollows checks that a .txn file can be rebuilt after compaction or retention has removed
 // earlier data.
 func TestTxnRestoreFollows(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range uint64(8) {
 		disk, s, h := aborting(t, seed, 10)
 		if seed%2 == 0 {

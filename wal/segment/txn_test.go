@@ -219,6 +219,7 @@ func TestTxnRows(t *testing.T) {
 // TestTxnCrash simulates a power failure before each operation of a log with aborted transactions. The next
 // start must find rows for all markers that the manifest covers.
 func TestTxnCrash(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	live := func(disk *memfs.Mem) (promised int64) {
 		s, err := OpenSegments(disk, "segments", nil)
 		h := newHistory(3)

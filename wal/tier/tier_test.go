@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/kafka"
 	"chronik/wal/remote"
 )
@@ -73,6 +74,7 @@ func (l *leader) check() {
 }
 
 func TestStateStaysSmall(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	l, random, largest := &leader{t: t, pages: map[string][]remote.Object{}}, rand.New(rand.NewPCG(1, 1)), 0
 	for range 100 {
 		for range 1050 {

@@ -213,6 +213,7 @@ func TestVerifyAfterEveryCrash(t *testing.T) {
 // TestVerifyFindsDamage flips bytes in all files of a directory. Verify must find them and name the file,
 // except for unused space, padding and the last round.
 func TestVerifyFindsDamage(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	disk := memfs.NewMem()
 	n := run(disk, 1, 80)
 	n.stop()

@@ -109,6 +109,7 @@ func settle(t *testing.T, seed uint64, c *Cluster, atOnce int) (copies int) {
 }
 
 func TestConstraintsAndConvergence(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range uint64(3 * seeds) {
 		r := rand.New(rand.NewPCG(seed, 4))
 		c := troubledCluster(r)

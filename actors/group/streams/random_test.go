@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/group/grouptest"
 )
 
@@ -151,6 +152,7 @@ func (w *world) check() {
 // replaying the log gives the same group. When the faults end, the target is complete, and every member has
 // what it says.
 func TestRandomHistories(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range uint64(40) {
 		w := &world{t: t, r: rand.New(rand.NewPCG(seed, 3)), g: NewGroup(), topics: &grouptest.Topics{Sizes: map[string]int{"t": 4}}, now: time.UnixMilli(1_700_000_000_000),
 			clients: map[string]*client{}, limits: Limits{MaxSize: 8, AssignmentInterval: 200 * time.Millisecond, Standbys: int(seed % 3)}}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/link/checklist"
@@ -20,6 +21,7 @@ var accessSeeds = flag.Uint64("access-seeds", 300, "number of seeds for TestAcce
 // TestAccessProperties runs random histories of two linked clusters: changes on both, interrupted passes and
 // switchovers. The authorizer decides who has access.
 func TestAccessProperties(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range *accessSeeds {
 		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { newAccessModel(t, seed).run() }) {
 			return

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -194,6 +195,7 @@ func (s *site) wantCopyBack(kind health.Kind, problem string) {
 }
 
 func TestPruneNeedsASurvivor(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, gap := range []time.Duration{0, 3 * time.Second, 10 * time.Second} {
 		a, b := newDoomedTopic(t)
 		a.createTopic("_tool", nil)

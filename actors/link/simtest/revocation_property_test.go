@@ -109,6 +109,7 @@ func (s *site) changeRoles(random *rand.Rand) {
 // Rights that were revoked on a cluster with a writable topic never return there, and granted rights are not lost. The exception is
 // a right that is granted again on a cluster that has been a standby: its link may still own the right, and follow the earlier removal.
 func TestRandomRevocations(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	suite.Seeds(t, 8, 40, func(t *testing.T, seed uint64) { randomRevocations(t, rand.New(rand.NewPCG(seed-1, 0))) })
 }
 

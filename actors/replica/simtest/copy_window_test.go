@@ -69,6 +69,7 @@ func TestCopyHidesTheRoundTrip(t *testing.T) {
 }
 
 func TestCopyReadsAheadWithinThrottles(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, side := range []string{"leader", "follower"} {
 		o := rig.Options{Configs: map[string]string{side + ".replication.throttled.replicas": "*"},
 			Broker: func(c *config.Broker) { c.LeaderThrottle, c.FollowerThrottle = 1<<20, 1<<20 }}

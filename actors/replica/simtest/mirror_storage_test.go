@@ -291,7 +291,10 @@ func runSourceLog(t *testing.T, seed uint64, o rig.Options) {
 
 // TestMirrorStorage copies logs with gaps and foreign epochs amid power cuts, segment copies, trims and raised terms,
 // and then corrupts files.
-func TestMirrorStorage(t *testing.T) { mirrorStorage(t, 1, 2) }
+func TestMirrorStorage(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	mirrorStorage(t, 1, 2)
+}
 
 func TestMirrorStorageLong(t *testing.T) {
 	suite.Require(t, suite.Extended)

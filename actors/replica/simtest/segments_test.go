@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -38,6 +39,7 @@ func segmentFiles(m *rig.Machine) (out []string) {
 
 // TestFlushAndRestartChangeNothing flushes and restarts at random moments of a random history.
 func TestFlushAndRestartChangeNothing(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			b := newBench(t, rig.Options{Seed: seed + 1, FlushBytes: 2000, KeepBytes: 500, Configs: map[string]string{"retention.ms": "-1"},
@@ -105,6 +107,7 @@ func TestRollByAge(t *testing.T) {
 }
 
 func TestRetention(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	const mb = 1 << 20
 	sweep := func(c *config.Broker) { c.RetentionCheck = time.Second; c.TopicDefaults.SegmentBytes = mb }
 	t.Run("by size", func(t *testing.T) {

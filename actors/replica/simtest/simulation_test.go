@@ -367,6 +367,7 @@ func (h *history) verify() {
 // TestSimulation runs two, three or five nodes whose disks lose unsynced data, with links that fail and
 // leaders that change.
 func TestSimulation(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	var sum outcome
 	suite.Seeds(t, 20, 20, func(t *testing.T, seed uint64) {
 		seedRandom(t, seed)

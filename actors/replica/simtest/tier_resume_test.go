@@ -11,6 +11,7 @@ import (
 
 	"chronik/actors/actortest"
 	"chronik/actors/actortest/rig"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
@@ -89,6 +90,7 @@ func (r *tierRig) crashLeaderAfter(term wal.Term, n uint64) (cut bool) {
 }
 
 func TestTierAdoptsAcrossLeaderChange(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for n, more := uint64(1), true; more; n++ {
 		more = false
 		t.Run(fmt.Sprint(n, " entries"), func(t *testing.T) {
@@ -114,6 +116,7 @@ func TestTierAdoptsAcrossLeaderChange(t *testing.T) {
 
 // Bridging a gap appends markers, which the next leader must not take for the end of the adoption.
 func TestTierBridgesAcrossLeaderChange(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for n, more := uint64(1), true; more; n++ {
 		more = false
 		t.Run(fmt.Sprint(n, " entries"), func(t *testing.T) {

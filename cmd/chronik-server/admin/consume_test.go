@@ -8,10 +8,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/inprocess"
 )
 
 func TestConsumeToEndFailsWithoutCluster(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	check := func(err error) {
 		t.Helper()

@@ -4,9 +4,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"chronik/actors/actortest/suite"
 )
 
 func TestToEndNamesWaitingRecords(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	r := newTopicRig(t, 2, map[string]string{"delivery.delay.ms": "3600000"})
 	if _, notices := r.readAll(); notices != "" {
 		t.Errorf("nothing waits yet: %s", notices)

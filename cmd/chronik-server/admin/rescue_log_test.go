@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -96,6 +97,7 @@ func (l *modelLog) read(offset int64, batches int) message.LogChunk {
 }
 
 func TestTailHasWhatWasCommittedFromTheCutOn(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range uint64(300) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		l := newModelLog(rng)

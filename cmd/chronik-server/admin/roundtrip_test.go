@@ -194,6 +194,7 @@ func TestOutagesAreReportedOnce(t *testing.T) {
 }
 
 func TestPollsAreBoundedAfterDecompression(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	const partitions, each, size = 3, 40, 500_000
 	r := newTopicRig(t, partitions, nil)
 	padding := strings.Repeat(" ", size)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"chronik/actors/actortest/suite"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/config"
 )
@@ -125,6 +126,7 @@ func TestRecords(t *testing.T) {
 }
 
 func TestSearchOfLargeRecordsIsBounded(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	r := start(t, config.Settings{Kafka: smallLogs})
 	r.expect(200, "POST /topics", `{"name":"t","partitions":1}`)

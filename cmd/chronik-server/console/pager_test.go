@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 )
@@ -99,6 +100,7 @@ func (m *modelTopic) merged(backward bool) (all []record) {
 }
 
 func TestPagesEqualTheModel(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	for seed := range uint64(300) {
 		r := rand.New(rand.NewPCG(seed, 0))
@@ -146,6 +148,7 @@ func TestPagesEqualTheModel(t *testing.T) {
 }
 
 func TestPagingASkewedTransactionalTopic(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	r := start(t, config.Settings{Kafka: smallLogs})
 	r.expect(200, "POST /topics", `{"name":"t","partitions":26}`)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/iceberg"
@@ -257,6 +258,7 @@ func TestColumns(t *testing.T) {
 
 // A schema that asked for columns again and again would stall its table.
 func TestShuffledNamesSettle(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range uint64(400) {
 		r, x := rand.New(rand.NewPCG(seed, 0)), newTable(t)
 		for _, id := range r.Perm(10) {

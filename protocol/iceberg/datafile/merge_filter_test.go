@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/batch"
 	"chronik/protocol/iceberg/datafile/datafiletest"
 	"chronik/protocol/kafka"
@@ -73,6 +74,7 @@ func TestScanReadsOnlyItsColumns(t *testing.T) {
 }
 
 func TestSalvageKeepsIntactRowGroups(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	f, all := twoGroups(t, 4), func(*Row) bool { return true }
 	for i := range f.Data {
 		flipped := bytes.Clone(f.Data)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/iceberg"
 	"chronik/protocol/must"
 	"chronik/protocol/schema"
@@ -138,6 +139,7 @@ func checkEvolved(t *testing.T, old, fields []iceberg.Field, lastID int, ids map
 }
 
 func TestRandomTables(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			h := randomHistory(t, seed, 25)

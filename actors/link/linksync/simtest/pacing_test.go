@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
@@ -73,6 +74,7 @@ func (n withRegistry) NewHTTPClient(*tls.Config, time.Duration, int64) env.HTTPC
 }
 
 func TestRequestsToARegistryArePacedAndRepeated(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for url, mostRefused := range map[string]int{"https://simulated.confluent.cloud": 0, "https://registry.invalid": 8} {
 		a, b := newClusters(t)
 		registry := &limitedRegistry{now: &b.Now}

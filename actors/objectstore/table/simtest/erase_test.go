@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -132,6 +133,7 @@ func TestTableEraseOutlastsRereading(t *testing.T) {
 
 // TestTableRewritesAmidFaults: the store fails now and then, and the coordinator crashes at a random moment.
 func TestTableRewritesAmidFaults(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	w := startCluster(t, threeNodes)
 	w.createTable(layout{partitions: 3, replicas: 3})
 	run := func(call *admincall.TableTaskCall, keys ...string) admincall.TableTask {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
@@ -44,6 +45,7 @@ func TestLateCopyIntoOriginalPrefix(t *testing.T) {
 
 // TestLateCopyIntoOriginalPrefixBelowLevel6: the table's state has no signature, so it stalls.
 func TestLateCopyIntoOriginalPrefixBelowLevel6(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	w := newTableWithHistory(t, cluster.Level5)
 	w.TakePoint()
 	atPoint, rows := w.contents(""), byOffset{0: {"a"}, 1: {"b"}}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
@@ -19,6 +20,7 @@ import (
 
 // TestLateCopyOfTable: both clusters have started a table since the point. Neither loses a file or a row.
 func TestLateCopyOfTable(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, c := range []struct {
 		level       cluster.FeatureLevel
 		theirs, own int // commits

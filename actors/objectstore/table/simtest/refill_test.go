@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
@@ -20,6 +21,7 @@ import (
 
 // TestTableSecondRefillPassIsBounded: a released table of several windows loses its manifests, and one row for good.
 func TestTableSecondRefillPassIsBounded(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	const files, perFile = 6, 1 << 14
 	for name, test := range map[string]struct {
 		timeout  bool
@@ -92,6 +94,7 @@ func (w fixture) stallRefill() {
 }
 
 func TestTableRefillTimesOut(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	w := newTable(t, oneNode)
 	w.putKeys("a")
 	w.putKeys("bc")
@@ -195,6 +198,7 @@ func TestTableRefillOutlastsItsClient(t *testing.T) {
 }
 
 func TestTableRefillTimesOutAcrossRestarts(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	w := newTable(t, oneNode)
 	w.putKeys("a")
 	w.stallRefill()

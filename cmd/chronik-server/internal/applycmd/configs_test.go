@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/protocol/config"
 )
@@ -20,6 +21,7 @@ func deletesMore(than, state config.DeletionValues) bool {
 // TestEveryStateWasPreviewed: after each step of a random plan, a topic deletes no more than with the old values, or
 // than with the planned ones.
 func TestEveryStateWasPreviewed(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	choices := map[string][]string{"retention.ms": {"-1", "5", "500"}, "retention.bytes": {"-1", "5", "500"},
 		"cleanup.policy": {"delete", "compact", "compact,delete"}, "segment.ms": {"5", "500"}}
 	brokerNames := map[string]string{"retention.ms": "log.retention.ms", "retention.bytes": "log.retention.bytes",
