@@ -166,6 +166,7 @@ func TestTruncated(t *testing.T) {
 // TestDamageInAnOlderFile checks that any wrong bit in a file that has a successor is damage, since all of it
 // was synced.
 func TestDamageInAnOlderFile(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	x := lay(t, true)
 	l, _ := mustOpen(t, x.disk, small())
 	_ = l.Close()
@@ -289,6 +290,7 @@ func TestTornRound(t *testing.T) {
 // process ends. The next one reads these pages from the cache, and then the power fails. Nothing that the
 // second process has acknowledged may be lost.
 func TestFailedSync(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	const rounds = 40
 	eio := func(m *memfs.Mem, n int) (syncs *int) {
 		syncs = new(int)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
@@ -43,6 +44,7 @@ func putBackMajority(t *testing.T) unequal {
 }
 
 func TestAssentIsAwaitedFromEveryMember(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	u := putBackMajority(t)
 	u.node(u.advised(health.RetentionPaused, "node 3 may have newer metadata", remedy.StartNode)[0]).Start()
 	u.Await("the objection", func() bool { return u.node("1").View().LeaderOutdated.Load() })
@@ -60,6 +62,7 @@ func TestAssentIsAwaitedFromEveryMember(t *testing.T) {
 }
 
 func TestAssentOfADeadNodeIsNotAwaitedForEver(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	u := putBackMajority(t)
 	u.awaitExpiry()
 	u.awaitNo(health.RetentionPaused)
@@ -209,6 +212,7 @@ func TestSettingsStayInDoubtWithoutTheRepairedNode(t *testing.T) {
 
 // The operator recovers a node that is behind, although the other two are healthy.
 func TestAssentOfAMajorityKeepsClientsServed(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	u := newUnequal(t, 3)
 	SetOn(u.c.Nodes, "authorizer.class.name", config.StandardAuthorizer)
 	u.begin(nil)

@@ -128,6 +128,7 @@ func (p *piloted) nothingMovesFor(d time.Duration) {
 }
 
 func TestAutopilotGrowsAndHeals(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	p := newPiloted(t, "abcabcabc", 3, "")
 	p.grow(9)
 	p.await("replicas and leaders are even", func() bool {
@@ -235,6 +236,7 @@ func TestAutopilotPollsThroughRelay(t *testing.T) {
 }
 
 func TestAutopilotLeavesPinsUntilRedundancyIsLost(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	p := newPiloted(t, "-----", 5, "")
 	explicit := map[int32][]int32{}
 	for i := range int32(10) {

@@ -46,6 +46,7 @@ func (p *piloted) rolesHold() bool {
 }
 
 func TestDedicatedControllersStartInAnyOrder(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range uint64(8) {
 		p, _, _ := newDedicated(t, seed, 1+2*int(seed%2), 2)
 		p.leader().ask(t, message.CmdCreateTopics, message.CreateTopics{Topics: []message.CreateTopic{
@@ -58,6 +59,7 @@ func TestDedicatedControllersStartInAnyOrder(t *testing.T) {
 }
 
 func TestDedicatedRolesOutlastFailures(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	p, controllers, brokers := newDedicated(t, 1, 3, 3)
 	for _, n := range []*Node{controllers[0], brokers[0]} {
 		id := kafka.NodeID(n.ID)

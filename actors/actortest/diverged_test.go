@@ -130,6 +130,7 @@ func (r *lossClients) deleteAllRecords() {
 
 // The same, with a topic that only node 1 still knows.
 func TestDivergedReplicaKeepsItsTopics(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Run("by its history", divergeWithTopic)
 	// Below feature level 5, a snapshot has no history.
 	t.Run("by its partitions", func(t *testing.T) { atLevel4(func() { divergeWithTopic(t) }) })

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/group"
 	"chronik/actors/offline/repair"
@@ -161,6 +162,7 @@ func (p *sameEpoch) expect(committed bool) {
 
 // Node 1 survives with a decision as the producer's last record. Its markers are missing, or the next transaction is open.
 func TestRepeatedDecisionEndsOnlyItsTransaction(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, c := range []struct{ recovers, commit, goesOn bool }{
 		{commit: true, goesOn: true}, {goesOn: true}, {commit: true}, {},
 		{recovers: true, commit: true, goesOn: true}, {recovers: true, commit: true},

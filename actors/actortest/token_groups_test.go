@@ -3,6 +3,7 @@ package actortest
 import (
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
@@ -11,6 +12,7 @@ import (
 )
 
 func TestLostGroupsClaimIsReported(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	u := newUnequal(t, 3)
 	nodes := u.c.Nodes
 	SetOn(nodes, config.KeyGroupsClaim, "groups")

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
@@ -146,6 +147,7 @@ func TestSettingsOfADeadDefaultOutlastTheRaise(t *testing.T) {
 }
 
 func TestSettingsOfAJoiningNodeFollowARollingRemoval(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	u := newUnequal(t, 4)
 	founders := u.c.Nodes[:3]
 	SetOn(founders, retentionHours, "-1")
@@ -176,6 +178,7 @@ func replaceFounders(t *testing.T, level cluster.FeatureLevel) (u unequal, succe
 }
 
 func TestExpiryOutlastsTheFounders(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	u, successors := replaceFounders(t, cluster.Level4)
 	u.raise(successors[0])
 	u.expectExpiry(Epoch.Add(-aMonth))
@@ -183,6 +186,7 @@ func TestExpiryOutlastsTheFounders(t *testing.T) {
 
 // The voters may have been put back from copies in which a node was dead that has returned since.
 func TestAssentOfDeadNodesIsAwaitedBriefly(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	u, successors := replaceFounders(t, cluster.MaxLevel)
 	SetOn(successors, "autopilot.dead.node.timeout.ms", "3600000")
 	u.restart(successors...)
@@ -197,6 +201,7 @@ func TestAssentOfDeadNodesIsAwaitedBriefly(t *testing.T) {
 }
 
 func TestSettingsOfDeadNodesFollowOnceConfirmed(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	u, successors := replaceFounders(t, cluster.MaxLevel)
 	roll := func(hours string) {
 		SetOn(successors, retentionHours, hours)
@@ -212,6 +217,7 @@ func TestSettingsOfDeadNodesFollowOnceConfirmed(t *testing.T) {
 }
 
 func TestSkewedClockAmongTheLastNodes(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	u, successors := replaceFounders(t, cluster.MaxLevel)
 	u.Send("t", Epoch.Add(u.c.Now))
 	odd := successors[0]
@@ -225,6 +231,7 @@ func TestSkewedClockAmongTheLastNodes(t *testing.T) {
 
 // Two nodes of five have the metadata quorum, the partition's majority and the same wrong clock.
 func TestSkewedClocksOfAMinority(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	u := newUnequal(t, 5)
 	u.c.UseAutopilot(10 * time.Second)
 	u.found(3, cluster.MaxLevel)

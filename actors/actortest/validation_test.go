@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/node/health"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
@@ -88,6 +89,7 @@ func TestValidationKeepsOrder(t *testing.T) {
 }
 
 func TestValidationAcknowledgesRetries(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	s := startValidation(t, 1, "enforce")
 	s.expect("0", s.sequenced(0, s.valid))
 	_, _ = s.AskRegistry(s.node, "DELETE", "/subjects/"+validatedTopic+"-value", "")

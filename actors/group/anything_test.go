@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/group/grouptest"
 	"chronik/actors/group/share"
 	"chronik/protocol/kerror"
@@ -153,6 +154,7 @@ func (a *anything) step() {
 // TestAnything: whatever clients send, in whatever order, the group goes on, is of one kind and answers
 // everybody, and replaying its log gives the same group.
 func TestAnything(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range uint64(200) {
 		r := streamsRig(t)
 		r.limits.share = share.Limits{MaxSize: 10, Session: 45 * time.Second, InitializeRetry: 30 * time.Second}

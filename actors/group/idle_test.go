@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/stage"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/group/share"
 	"chronik/actors/message"
@@ -42,6 +43,7 @@ func TestPackedOffsetsAreEqual(t *testing.T) {
 }
 
 func TestPackingChangesNoReply(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	packed := map[string]int{}
 	run := func(seed uint64, packs bool) *rig {
 		r := streamsRig(t)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/node/metric"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -53,6 +54,7 @@ func TestLagUnderExporterNames(t *testing.T) {
 }
 
 func TestLagSeriesAreBounded(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	l := newLagTest(t, 3)
 	l.enableExporter()
 	for i := range metric.MaxGroups + 4 {

@@ -38,6 +38,7 @@ func (f *fixture) churn(subject string, schema int) schemaapi.Response {
 
 // TestThreeYearsOfSubjects creates and deletes 500 subjects a day on 1 GiB. The quick suite scales both down.
 func TestThreeYearsOfSubjects(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	scale := suite.Size(t, 500, 1)
 	for _, c := range []struct {
 		name              string

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/node/budget"
 	"chronik/protocol/schema"
 	"chronik/protocol/schemaapi"
@@ -35,6 +36,7 @@ func (f *fixture) reload(t *testing.T) *state {
 
 // TestIDsAreNeverReused draws registrations, deletions, compactions, and either imports or losses of the log's end.
 func TestIDsAreNeverReused(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	f := newFixture(t)
 	for seed := range uint64(20) {
 		r, named := rand.New(rand.NewPCG(seed, 0)), map[string]int{}

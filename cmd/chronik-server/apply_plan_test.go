@@ -81,6 +81,7 @@ func TestApplyMakesIrreversibleStepsLast(t *testing.T) {
 
 // TestApplyPlansWhatTheRegistryDoes: the plan refuses a version exactly if the registry would.
 func TestApplyPlansWhatTheRegistryDoes(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Chdir(t.TempDir())
 	s := linkSide{t, startNode(t)}
 	record := func(name, fields string) string {
@@ -140,6 +141,7 @@ func TestApplyPlansWhatTheRegistryDoes(t *testing.T) {
 }
 
 func TestApplyAtStartDeletesOnce(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Chdir(t.TempDir())
 	t.Setenv("PASSWORD", "first")
 	s := linkSide{t, startNode(t)}

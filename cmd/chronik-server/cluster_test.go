@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/cmd/chronik-server/internal/term"
 )
 
@@ -31,6 +32,7 @@ func TestFlagsFirst(t *testing.T) {
 
 // TestClusterUsage checks that invalid command lines are refused before any request is sent.
 func TestClusterUsage(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, line := range []string{"", "nix", "status more", "status -o xml", "status --nix", "status --bootstrap-server localhost", "transfer-leader t-0",
 		"transfer-leader t 1", "transfer-leader t-0 x", "rebalance --parallel 0", "rebalance --timeout 0s", "set-replication-factor t", "set-replication-factor t 0",
 		"set-replication-factor --all t 2", "remove-node", "remove-node one", "add-node host", "add-node 0.0.0.0:1"} {

@@ -144,6 +144,7 @@ func TestSchemaCommands(t *testing.T) {
 }
 
 func TestRecordsWithSchemas(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	enterSchemaFiles(t)
 	n := startRegistry(t, "topic create t", "topic create copy", "schema register t-value order2.avsc", "schema register t-key key.json",
 		"schema register :.c:money money.proto", "schema register :.c:bill bill.proto --reference money.proto=money")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/kafka"
 )
 
@@ -68,6 +69,7 @@ func lenient() *Options {
 }
 
 func TestBuildAndRead(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range uint64(15) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		want := randomRecords(r, 1+r.IntN(60))
@@ -223,6 +225,7 @@ func TestRecompress(t *testing.T) {
 
 // TestCompressionLevels checks that compression.gzip.level, .lz4.level and .zstd.level have an effect.
 func TestCompressionLevels(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	var text []byte
 	for i := range 20_000 {
 		text = strconv.AppendInt(append(text, "order "...), int64(i*i), 10)

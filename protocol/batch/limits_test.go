@@ -9,6 +9,7 @@ import (
 	"github.com/klauspost/compress/snappy"
 	"github.com/klauspost/compress/zstd"
 
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/kerror"
 )
 
@@ -74,6 +75,7 @@ func TestLargeRecords(t *testing.T) {
 }
 
 func TestRecompressLargeRecords(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	plain := oneRecord(20_000_000)
 	for _, to := range codecs {
 		from := map[bool]Codec{true: Zstd, false: LZ4}[to == LZ4]

@@ -162,6 +162,7 @@ func (f *fixture) mergeAll() (merges int) {
 }
 
 func TestCostOfCommits(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, size := range []int{0, 100_000} {
 		f := newFixture(t, 1)
 		var files []DataFile

@@ -350,6 +350,7 @@ func TestSnapshotOutlivesItsReplacement(t *testing.T) {
 }
 
 func TestMetadataIsBounded(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	f := newFixture(t, 1)
 	f.append(f.file(1, epoch, epoch))
 	keep := f.table.Snapshot()

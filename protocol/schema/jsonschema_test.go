@@ -60,6 +60,7 @@ func randomDocument(d dice, depth int) string {
 }
 
 func TestJSONValidationEqualsControl(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range suite.Size(t, 1000, 20_000) {
 		d := newDice(seed, false)
 		text := randomJSONSchema(d, allKeywords, 0)
@@ -80,6 +81,7 @@ func TestJSONValidationEqualsControl(t *testing.T) {
 }
 
 func TestJSONSchemaEqualsItself(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for seed := range suite.Size(t, 900, 15_000) {
 		keywords := [][]string{allKeywords, objectKeywords, arrayKeywords}[seed%3]
 		checkInvariants(t, mustParse(t, JSON, randomJSONSchema(newDice(seed, false), keywords, 0)))

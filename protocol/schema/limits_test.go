@@ -158,6 +158,7 @@ func TestUnionOfConstantsAndNestedObjects(t *testing.T) {
 }
 
 func TestMemoryEstimate(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	heap := func() int {
 		var stats runtime.MemStats
 		runtime.GC()

@@ -273,6 +273,7 @@ var protoCorners = withImports(`syntax = "proto2"; enum E { option allow_alias =
 		optional G.Any any = 8; extensions 9; } extend M { repeated bool flags = 9; }`)
 
 func TestDecodeEqualsLibrary(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	seeds, records := suite.Size(t, 150, 5000), 0
 	for seed := range seeds {
 		d, text := newDice(seed, false), protoCorners

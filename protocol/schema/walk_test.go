@@ -409,6 +409,7 @@ func agrees(typ Type, v *visited, shown json.RawMessage) bool {
 }
 
 func TestWalkAgreesWithDecode(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, g := range generators[:3] {
 		t.Run(g.name, func(t *testing.T) {
 			seeds, records := suite.Size(t, g.seeds/5, 3*g.seeds), 0

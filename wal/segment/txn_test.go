@@ -344,6 +344,7 @@ func (o *opened) Open(name string) (vfs.File, error) {
 // transactions are looked up. The new .txn files do not have the transactions that were removed from the
 // batches, so these must be read again.
 func TestTxnReplacedBetween(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	replaced := 0
 	for seed := range uint64(5) {
 		first, s, h := aborting(t, seed, 10)

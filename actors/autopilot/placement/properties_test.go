@@ -139,6 +139,7 @@ func within15Percent(sums []int64) bool {
 }
 
 func TestBytesEndEvenAndNoiseCausesNoChurn(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	total := 0
 	for seed := range uint64(seeds / 2) {
 		r := rand.New(rand.NewPCG(seed, 5))

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"chronik/actors/actortest/pace"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/group/grouptest"
 )
 
@@ -46,6 +47,7 @@ func crowd(members int, alike bool) (*Group, *grouptest.Topics) {
 // TestManyMembers: assignments for thousands of members and partitions are fast enough, even if some
 // members read other topics than the rest, as during an upgrade of an application.
 func TestManyMembers(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	g, topics := crowd(2000, false)
 	pace.Check(t, "the target of members who read different topics", 200_000_000, func() { g.Target = g.target(Uniform, topics) })
 	for id, s := range g.Target {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/link/checklist"
@@ -61,6 +62,7 @@ func (s *site) switchover() admincall.LinkPromoteRequest {
 }
 
 func TestMissingRightsStopAPromotion(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	a, b := newSites(t, 1, withACLs)
 	a.commitOffset(1)
 	a.addACL(acl.Allow, "ANONYMOUS", acl.Read, acl.Topic, "t")

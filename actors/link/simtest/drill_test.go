@@ -221,6 +221,7 @@ func TestDrillLeavesThePrimaryWithALinkBackAlone(t *testing.T) {
 }
 
 func TestFailBackAfterATopicWasRecreated(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, fencedFirst := range []bool{false, true} {
 		t.Run(fmt.Sprint("fenced first: ", fencedFirst), func(t *testing.T) {
 			a, b := newSites(t, 1)

@@ -45,6 +45,7 @@ func (s *site) protect(topic string) {
 }
 
 func TestOrphanBlocksNothing(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	a, b := newDoomedTopic(t)
 	a.deleteTopic("gone")
 	b.wantOrphan("gone")
@@ -150,6 +151,7 @@ func TestPruneAfter(t *testing.T) {
 }
 
 func TestOrphanKeepsAReusedName(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, how := range []string{"at once", "later", "without ids"} {
 		a, b := newDoomedTopic(t)
 		b.pruneAfter(20 * time.Second)
@@ -274,6 +276,7 @@ func TestFailoverWithoutAFenceKeepsOrphans(t *testing.T) {
 }
 
 func TestPromotedOrphanSwitchesOver(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, drill := range []bool{false, true} {
 		a, b := newDoomedTopic(t)
 		if drill {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/node/health"
 	"chronik/protocol/acl"
@@ -117,6 +118,7 @@ func TestFirstLinkIgnoresEarlierRevocations(t *testing.T) {
 }
 
 func TestDrillOfALaterStageKeepsRevocations(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	a, b := newStandbyWithUser(t)
 	b.wantPromoted(admincall.LinkPromoteRequest{})
 	b.setRights("bob", false)
@@ -227,6 +229,7 @@ func TestPasswordOfADrillStopsAPromotion(t *testing.T) {
 }
 
 func TestSecondStandbyFollowsTheRevocationsOfTheNewPrimary(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Run("mirroring", func(t *testing.T) { relinkSecondStandby(t, func(*site) {}) })
 	t.Run("promoted", func(t *testing.T) {
 		relinkSecondStandby(t, func(c *site) { c.wantPromoted(admincall.LinkPromoteRequest{}) })
@@ -252,6 +255,7 @@ func relinkSecondStandby(t *testing.T, prepare func(*site)) {
 }
 
 func TestSecondStandbyWithItsOwnTopicOnlyReportsRevocations(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	a, b := newStandbyWithUser(t)
 	c := b.newStandbyOf(a)
 	c.await("the user", func() bool { return c.rights("bob") == allRights })
@@ -299,6 +303,7 @@ func (s *site) relinkTo(source *site) {
 }
 
 func TestRevokedGrantOfBothClustersStopsALaterPromotion(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	a, b, _ := newStandby(t)
 	b.wantPromoted(admincall.LinkPromoteRequest{})
 	b.unlink()

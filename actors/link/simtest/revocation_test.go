@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -43,6 +44,7 @@ func newStandby(t *testing.T) (a, b *site, grant acl.ACL) {
 }
 
 func TestNewLinkOnTheNewPrimaryKeepsRevocations(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	switchOver := func(b *site) { b.wantPromoted(b.switchover()) }
 	for name, steps := range map[string][]func(*site){
 		"switchover":              {switchOver, (*site).unlink},
@@ -78,6 +80,7 @@ func TestNewLinkOnTheNewPrimaryKeepsRevocations(t *testing.T) {
 }
 
 func TestNewLinkForMoreTopicsKeepsRevocations(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, pattern := range []string{"t|u", "u"} {
 		a, b, _ := newStandby(t)
 		grant := a.addACL(acl.Allow, "eve", acl.Read, acl.Topic, acl.Wildcard)
@@ -152,6 +155,7 @@ func TestDenyPrecedesItsMirror(t *testing.T) {
 }
 
 func TestRevokedGrantOfADivergedTopicIsReported(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for name, revoke := range map[string]func(*site){
 		"deleted": func(b *site) { b.removeACLs("eve") },
 		"denied":  func(b *site) { b.addACL(acl.Deny, "eve", acl.Read, acl.Topic, "t") },
@@ -291,6 +295,7 @@ func TestOldPrimaryRevokesBeforeNewMirrors(t *testing.T) {
 }
 
 func TestDroppedMemberBlocksOnlyWithAccessToAMirror(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	a, b := newStandbyWithMember(t)
 	b.wantPromoted(admincall.LinkPromoteRequest{})
 	b.unlink()
@@ -322,6 +327,7 @@ func TestDemotionActivatesTheLinkOfAnEarlierSwitchover(t *testing.T) {
 }
 
 func TestRevocationsOutlastThePromotedTopic(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	deleteTopic := func(s *site) { s.deleteTopic("t") }
 	for i, steps := range [][]func(*site){{deleteTopic, (*site).unlink}, {(*site).unlink, deleteTopic}} {
 		a, b := newStandbyWithMember(t)
@@ -380,6 +386,7 @@ func TestLinksInBothDirectionsRestoreNoRights(t *testing.T) {
 }
 
 func TestUnfencedPromotionRestoresNoRightsOnThePrimary(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, unlinked := range []bool{false, true} {
 		a, b, _ := newStandby(t)
 		b.wantPromoted(b.switchover())

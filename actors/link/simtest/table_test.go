@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/node/health"
@@ -22,6 +23,7 @@ import (
 
 // TestTableOfMirror: a link copies schemas only every few seconds, so records arrive before theirs.
 func TestTableOfMirror(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			a, b := newMirrorSites(t, nodes)

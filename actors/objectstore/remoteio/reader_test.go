@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest/stage"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/protocol/batch"
@@ -28,6 +29,7 @@ func endOf(r *message.ColdRead) int64 {
 // TestReadersSeeTheLog compares reads and searches with the log itself: in small and large objects, through pages,
 // across gaps, and with a cache that is too small.
 func TestReadersSeeTheLog(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	for seed := range uint64(6) {
 		f, random := newFixture(t), seeded(seed)
@@ -179,6 +181,7 @@ func largeObject(f *fixture, keys int) (*remotetest.Log, [][]remote.Object) {
 }
 
 func TestReadAhead(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	f := newFixture(t)
 	l, lists := largeObject(f, 1)
@@ -198,6 +201,7 @@ func TestReadAhead(t *testing.T) {
 }
 
 func TestSlowReaderHasASmallWindow(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	f := newFixture(t)
 	l, lists := largeObject(f, 1)
@@ -213,6 +217,7 @@ func TestSlowReaderHasASmallWindow(t *testing.T) {
 
 // TestCacheIsBounded: readers that need far more than the cache all make progress, without many wasted downloads.
 func TestCacheIsBounded(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Parallel()
 	f := newFixture(t)
 	f.config.CacheBytes = 32 << 20

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
@@ -43,6 +44,7 @@ func promise(b *bench, acked int16, n int) (copies []int, own []bool) {
 }
 
 func TestAcknowledgedIsOnDisk(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, nodes := range []int{1, 2, 3, 5} {
 		t.Run(fmt.Sprintf("%d nodes", nodes), func(t *testing.T) {
 			b := newBench(t, rig.Options{Nodes: nodes})

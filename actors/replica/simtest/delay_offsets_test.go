@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
@@ -91,6 +92,7 @@ func (l *delayedLog) check(due kafka.Offset) {
 
 // No kind of ListOffsets may lead a consumer past a waiting record, wherever the records are.
 func TestListOffsetsWhileRecordsWait(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	const delay, apart, records = 10 * time.Minute, time.Minute, 8
 	for _, c := range []struct {
 		name                      string

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
@@ -89,6 +90,7 @@ func TestDelayIsPunctual(t *testing.T) {
 }
 
 func TestDelayAcrossRestartsAndCopies(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	const delay = time.Minute
 	b := newBench(t, rig.Options{Nodes: 3, Configs: delayOf(delay)})
 	b.put(b.values("due"))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/protocol/kafka"
@@ -49,6 +50,7 @@ func setConfig(l *rig.Machine, name, value string) {
 }
 
 func TestFullDiskIsFreedByRetention(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, name := range []string{"retention.ms", "retention.bytes"} {
 		t.Run(name, func(t *testing.T) {
 			b, l := fullDisk(t, 0)

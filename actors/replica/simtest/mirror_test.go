@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/budget"
@@ -251,6 +252,7 @@ func TestFenceAndReverse(t *testing.T) {
 
 // TestForcedPromotion also kills the leader at every moment of it.
 func TestForcedPromotion(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for delay := range 12 {
 		b := newMirrorBench(t, rig.Options{Nodes: 3, Seed: uint64(delay + 1)})
 		b.mirror(kerror.None, stored(0, 0, b.at(b.stamp(), producer(1, 0, 0), "a")), stored(3, 0, b.inTransaction(2, 0)))

@@ -8,6 +8,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/actortest/rig"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
@@ -103,6 +104,7 @@ func TestMaxTimestampWithoutRoom(t *testing.T) {
 // TestListOffsetsBesideCompaction: a segment is joined with the next one while it is searched, and the record
 // that would have been found is superseded. The next one by time is in the other part.
 func TestListOffsetsBesideCompaction(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	var compacted time.Duration
 	begin := func() (b *bench, asked int64) {
 		b = compacting(t, 1, 1, nil)

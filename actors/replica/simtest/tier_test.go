@@ -10,6 +10,7 @@ import (
 
 	"chronik/actors/actortest"
 	"chronik/actors/actortest/rig"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/protocol/batch"
@@ -99,6 +100,7 @@ func (r *tierRig) check(m *rig.Machine) {
 }
 
 func TestTierUploadsAndDeletesLocally(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	r := newTierRig(t, 3, tierConfigs("local.retention.bytes", "3000"))
 	behind := r.follower()
 	behind.Crash(1)

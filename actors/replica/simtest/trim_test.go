@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/wal"
 )
 
 func TestTrimmedRecordsLeaveTheDisk(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	t.Run("running", func(t *testing.T) { eraseTrimmed(t, false) })
 	t.Run("restarted", func(t *testing.T) { eraseTrimmed(t, true) })
 }
@@ -43,6 +45,7 @@ func eraseTrimmed(t *testing.T, restart bool) {
 }
 
 func TestBriefClockJumpExpiresNothing(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	b := newBench(t, rig.Options{Nodes: 1})
 	b.put(b.values("a"))
 	l := b.leader()

@@ -249,6 +249,7 @@ func TestEveryValueArrives(t *testing.T) {
 
 // TestOldQueriesFindNewRows: through any series of compatible changes, the same value fills the same columns.
 func TestOldQueriesFindNewRows(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	tried, compatible := map[schema.Type]int{}, map[schema.Type]int{}
 	forRandomSchemas(t, func(t *testing.T, r *randomSchema, x *testTable) {
 		r.plain = true

@@ -10,6 +10,7 @@ import (
 	"github.com/parquet-go/parquet-go/encoding/thrift"
 	"github.com/parquet-go/parquet-go/format"
 
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/batch"
 	"chronik/protocol/iceberg"
 	"chronik/protocol/iceberg/datafile/datafiletest"
@@ -20,6 +21,7 @@ import (
 func footerChecksumAt(file []byte) int { return len(file) - 12 - int(le.Uint32(file[len(file)-8:])) }
 
 func TestMergeRefusesCorruptInput(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	r := registry{parse(t, schema.Avro, `{"type":"array","items":"boolean"}`)}
 	record := batch.Record{Key: []byte("k"), Value: r.frame(t, 1, `[true,false]`)}
 	f, _ := r.write(t, record, record)
@@ -86,6 +88,7 @@ func TestMergeRefusesOtherSchemas(t *testing.T) {
 }
 
 func TestMergeLargeFiles(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	const files, rows = 3, 500
 	value := []byte(strings.Repeat("compressible", 8<<10))
 	var inputs [][]byte

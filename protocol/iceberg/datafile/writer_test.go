@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/protocol/batch"
 	"chronik/protocol/iceberg"
 	"chronik/protocol/iceberg/datafile/datafiletest"
@@ -246,6 +247,7 @@ func wideFields(prefix string, n int, typ string) string {
 }
 
 func TestTooLarge(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	list := func(fields string) *schema.Schema {
 		return parse(t, schema.Avro, `{"type":"array","items":["null",{"type":"record","name":"R","fields":[`+fields+`]}]}`)
 	}

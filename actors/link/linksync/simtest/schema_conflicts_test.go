@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 )
@@ -28,6 +29,7 @@ func splitRegistries(t *testing.T, subjects ...string) (old, next side) {
 }
 
 func TestOldPrimaryMovesItsVersionsAside(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	a, b := splitRegistries(t, "t-value", "com.example.Order")
 	a.produce()
 	a.register("t-value", "long")
@@ -56,6 +58,7 @@ func TestOldPrimaryMovesItsVersionsAside(t *testing.T) {
 }
 
 func TestVersionsThatCannotMoveStay(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	a, b := splitRegistries(t, "t-value", "t-key", "own-value")
 	a.must(kmsg.CreateTopics, 5, `{"TimeoutMillis":5000,"Topics":[{"Topic":"own","NumPartitions":1,"ReplicationFactor":3}]}`)
 	a.register("own-value", "long")

@@ -203,6 +203,7 @@ func TestGroupConfigsFollow(t *testing.T) {
 }
 
 func TestOffsetsOfADivergedLogAreReplaced(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	a, b := newClusters(t)
 	setStart := func(s side, offset int) {
 		s.must(kmsg.AlterShareGroupOffsets, 0, `{"GroupID":"s","Topics":[{"Topic":"t","Partitions":[{"StartOffset":%d}]}]}`, offset)

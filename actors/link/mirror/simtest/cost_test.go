@@ -14,6 +14,7 @@ import (
 )
 
 func TestIdleMirrorsAreNotNamed(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	p := newPair(t, 200, nil)
 	p.link(0)
 	p.write(199, "a")

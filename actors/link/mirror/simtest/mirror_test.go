@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
@@ -39,6 +40,7 @@ func TestFollowsLogStart(t *testing.T) {
 }
 
 func TestStopsOnTruncation(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for name, c := range map[string]struct {
 		sameEpoch bool
 		rewritten int

@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"chronik/actors/actortest"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/node/health"
 	"chronik/protocol/config"
 )
 
 func TestTableOfMostlyBadRows(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	w := newTable(t, oneNode)
 	id := w.registerField("t-value", `{"type":"int","logicalType":"date"}`)
 	write := func(n int, payload string) {

@@ -213,6 +213,7 @@ func TestTableEraseDropsNoRecordsOfAnUnrelatedCopy(t *testing.T) {
 }
 
 func TestTableEraseFindsUndecodedKeysAfterACrash(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, rewritten := range []string{"x", "y"} { // which changes the order of the files
 		w := newTable(t, oneNode)
 		for _, letters := range []string{"ax", "by"} {

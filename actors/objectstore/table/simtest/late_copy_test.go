@@ -22,6 +22,7 @@ import (
 
 // TestLateCopyIntoOriginalPrefix: the replica's later versions have the table's location, but lack the restored cluster's rows.
 func TestLateCopyIntoOriginalPrefix(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.putKeys("k")
 	w.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"k"}})
@@ -108,6 +109,7 @@ func newForkedTable(t *testing.T, level cluster.FeatureLevel) (original, restore
 
 // TestRestoreSkipsLateCopy: the source has both histories. The table has had no commit at level 6.
 func TestRestoreSkipsLateCopy(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, level := range []cluster.FeatureLevel{cluster.Level5, cluster.Level6} {
 		t.Run(fmt.Sprint(level), func(t *testing.T) {
 			w, second := newForkedTable(t, cluster.Level5)
@@ -130,6 +132,7 @@ func TestRestoreSkipsLateCopy(t *testing.T) {
 
 // TestRestoreFromHandCopySkipsLateCopy: the old prefix has lost its tables, and the operator's copy has both histories.
 func TestRestoreFromHandCopySkipsLateCopy(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, level := range []cluster.FeatureLevel{cluster.Level5, cluster.Level6} {
 		t.Run(fmt.Sprint(level), func(t *testing.T) {
 			w, second := newForkedTable(t, level)
@@ -201,6 +204,7 @@ func TestRestoreAfterMoveBack(t *testing.T) {
 
 // TestLateCopyOfALaterGeneration: the original was itself restored, so both clusters record a signature.
 func TestLateCopyOfALaterGeneration(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	first := newTableWithHistory(t, cluster.MaxLevel)
 	first.TakePoint()
 	w := first.restored(restoreOptions{})
@@ -222,6 +226,7 @@ func TestLateCopyOfALaterGeneration(t *testing.T) {
 
 // TestLateCopyDoesNotUndoAnErasure: the erasure has left the table without rows.
 func TestLateCopyDoesNotUndoAnErasure(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.Trim("t", 2)
 	w.TakePoint()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"chronik/actors/actortest"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
 	"chronik/protocol/config"
@@ -14,6 +15,7 @@ import (
 
 // TestTablesTakeTurns: with memory for one file, the queue is longer than a coordinator waits. No file is written in vain.
 func TestTablesTakeTurns(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	const tables, minutes = 16, 24
 	w := prepareCluster(t, oneNode)
 	w.c.Nodes[0].Settings.Kafka["node.memory.bytes"] = fmt.Sprint(4 << 30)

@@ -161,6 +161,7 @@ func TestTableRefillAcrossColumnUpgrade(t *testing.T) {
 }
 
 func TestTableRefillHoldsRetention(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	w := newRetainingCluster(t)
 	w.createTable(layout{partitions: 1, replicas: 1})
 	w.put("a")
@@ -246,6 +247,7 @@ func TestTableRefillKeepsTheOrderOfRows(t *testing.T) {
 
 // TestTableRefillAmongErasedTimes: a new topic has records within the offsets and times of erased rows.
 func TestTableRefillAmongErasedTimes(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	for _, erasure := range []string{"before the attach", "after the attach", "in a table from level 5"} {
 		for _, lost := range []string{"parquet", "avro"} {
 			t.Run(erasure+"/"+lost, func(t *testing.T) {

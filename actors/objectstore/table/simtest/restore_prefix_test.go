@@ -9,6 +9,7 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/actortest"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
 	"chronik/actors/node/health"
@@ -84,6 +85,7 @@ func TestRestoreBesideLaterVersions(t *testing.T) {
 
 // TestRestoreKeepsVersionsThatSourceLacks: the copy in the new prefix is more recent than the old prefix.
 func TestRestoreKeepsVersionsThatSourceLacks(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.TakePoint()
 	replica := w.replicate()

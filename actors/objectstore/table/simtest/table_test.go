@@ -25,6 +25,7 @@ import (
 )
 
 func TestQuietTableCostsOnlyListings(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	w := startCluster(t, threeNodes)
 	w.CreateTiered("plain", 3)
 	w.Fill("plain", 1)
