@@ -6,7 +6,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"maps"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -25,27 +25,65 @@ import (
 	"chronik/cmd/internal/e2e"
 )
 
-// memoryFaults each write more than a node's memory while something is wrong with node 3, or with the bucket.
-var memoryFaults = map[string]func(*memoryRun, *e2e.Node){
-	"stopped": func(r *memoryRun, n *e2e.Node) { // and returning
+// memoryUnderFault runs three nodes with as many partitions as their memory allows. A fault writes more than a node's
+// memory while something is wrong with node 3, or with the bucket. The budget must hold without the backstop on the live
+// heap. Select a case with, for example, -run TestMemoryUnderFaultsFrozen/256MiB/1000KB.
+func memoryUnderFault(t *testing.T, tiered bool, fault func(*memoryRun, *e2e.Node)) {
+	for _, memory := range []int64{256 << 20, 1 << 30} {
+		for _, size := range []int{10_000, 1000_000} {
+			t.Run(fmt.Sprintf("%dMiB/%dKB", memory>>20, size/1000), func(t *testing.T) {
+				r := &memoryRun{t: t, memory: memory, size: size}
+				r.startCluster(tiered)
+				fault(r, r.Nodes[2])
+				r.verify()
+			})
+		}
+	}
+}
+
+func TestMemoryUnderFaultsStopped(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	memoryUnderFault(t, false, func(r *memoryRun, n *e2e.Node) {
 		n.Signal(syscall.SIGTERM)
 		n.WaitExit(r.t, time.Minute)
 		r.write()
 		r.start(n)
 		r.write()
-	},
-	"frozen": func(r *memoryRun, n *e2e.Node) {
+	})
+}
+
+func TestMemoryUnderFaultsFrozen(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	memoryUnderFault(t, false, func(r *memoryRun, n *e2e.Node) {
 		n.Signal(syscall.SIGSTOP)
-		r.write()
+		// Otherwise the producer sits out several timeouts, while no node gets anything.
+		r.write(kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
+			if addr == n.Addr {
+				return nil, &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
+			}
+			return new(net.Dialer).DialContext(ctx, network, addr)
+		}))
 		n.Signal(syscall.SIGCONT)
-	},
-	"cut": func(r *memoryRun, n *e2e.Node) {
+	})
+}
+
+func TestMemoryUnderFaultsCut(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	memoryUnderFault(t, false, func(r *memoryRun, n *e2e.Node) {
 		r.writeWith(n, `"kind":"drop-link","node":1`, `"kind":"drop-link","node":2`)
-	},
-	"slow": func(r *memoryRun, n *e2e.Node) {
+	})
+}
+
+func TestMemoryUnderFaultsSlow(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	memoryUnderFault(t, false, func(r *memoryRun, n *e2e.Node) {
 		r.writeWith(n, `"kind":"slow-volume","requests":3000,"bytes":10000000,"delay":"1ms"`)
-	},
-	"wiped": func(r *memoryRun, n *e2e.Node) {
+	})
+}
+
+func TestMemoryUnderFaultsWiped(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	memoryUnderFault(t, false, func(r *memoryRun, n *e2e.Node) {
 		r.write()
 		n.Kill()
 		if err := os.RemoveAll(n.Dir); err != nil {
@@ -53,30 +91,16 @@ var memoryFaults = map[string]func(*memoryRun, *e2e.Node){
 		}
 		r.start(n)
 		r.write()
-	},
-	"bucket": func(r *memoryRun, _ *e2e.Node) {
+	})
+}
+
+func TestMemoryUnderFaultsBucket(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	memoryUnderFault(t, true, func(r *memoryRun, _ *e2e.Node) {
 		r.bucket.Down.Store(true)
 		r.write()
 		r.bucket.Down.Store(false)
-	},
-}
-
-// TestMemoryUnderFaults runs three nodes with as many partitions as their memory allows. The budget must hold without
-// the backstop on the live heap. Select with, for example, -run TestMemoryUnderFaults/256MiB/1000KB/frozen.
-func TestMemoryUnderFaults(t *testing.T) {
-	suite.Require(t, suite.Extended)
-	for _, memory := range []int64{256 << 20, 1 << 30} {
-		for _, size := range []int{10_000, 1000_000} {
-			for _, fault := range slices.Sorted(maps.Keys(memoryFaults)) {
-				t.Run(fmt.Sprintf("%dMiB/%dKB/%s", memory>>20, size/1000, fault), func(t *testing.T) {
-					r := &memoryRun{t: t, memory: memory, size: size}
-					r.startCluster(fault == "bucket")
-					memoryFaults[fault](r, r.Nodes[2])
-					r.verify()
-				})
-			}
-		}
-	}
+	})
 }
 
 // TestStartWithLessMemory kills a node whose log holds more than it may load at its next start.
@@ -175,6 +199,7 @@ func (r *memoryRun) start(nodes ...*e2e.Node) {
 	for _, n := range nodes {
 		n.WaitLine(r.t, e2e.ReadyLine, memoryTimeout)
 	}
+	r.done("started")
 }
 
 func (r *memoryRun) createTopics(partitions int, configs map[string]*string) {
@@ -184,19 +209,20 @@ func (r *memoryRun) createTopics(partitions int, configs map[string]*string) {
 		r.topics = append(r.topics, fmt.Sprint("t", i))
 		e2e.CreateTopic(r.t, r.Addrs(), r.topics[i], int32(r.partitions), int16(len(r.Nodes)), configs)
 	}
+	r.done("created")
 }
 
 // write sends a quarter more than a node's memory, to the partitions in turn, as fast as it is acknowledged.
-func (r *memoryRun) write() {
-	cl := e2e.Client(r.t, r.Addrs()[:1], kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(time.Second),
+func (r *memoryRun) write(opts ...kgo.Opt) {
+	opts = append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(time.Second),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(1<<20), kgo.MaxBufferedBytes(32<<20),
 		kgo.BrokerMaxWriteBytes(2<<20))
+	cl := e2e.Client(r.t, r.Addrs()[:1], opts...)
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(r.t.Context(), memoryTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var failure error
-	began := time.Now()
 	for range int(r.memory/4*5) / r.size {
 		value := r.sent
 		r.sent++
@@ -218,7 +244,13 @@ func (r *memoryRun) write() {
 	if len(r.acked) != r.sent {
 		r.t.Fatalf("%d of %d records were acknowledged: %v, %v", len(r.acked), r.sent, err, failure)
 	}
-	r.t.Logf("written in %v", time.Since(began).Round(time.Second))
+	r.done("written")
+}
+
+// done logs the end of a phase.
+func (r *memoryRun) done(phase string) {
+	r.t.Helper()
+	r.t.Log(time.Now().Format(time.TimeOnly), phase)
 }
 
 // writeWith writes while a node has some injected faults.
@@ -246,6 +278,7 @@ func (r *memoryRun) verify() {
 	for ticks := time.Tick(time.Second); !r.inSync(ctx, cl); <-ticks {
 		r.checkNodes(ctx)
 	}
+	r.done("in sync")
 	for cl.AddConsumeTopics(r.topics...); len(r.acked) > 0; r.checkNodes(ctx) {
 		cl.PollFetches(ctx).EachRecord(func(x *kgo.Record) {
 			at := recordPlace{x.Topic, x.Partition, x.Offset}
@@ -255,6 +288,7 @@ func (r *memoryRun) verify() {
 			delete(r.acked, at)
 		})
 	}
+	r.done("read")
 	for _, n := range r.Nodes {
 		if e2e.Metric(r.t, n, "chronik_memory_pressure_total") > 0 {
 			other := func(line string) bool { return !strings.Contains(line, "heap") }
