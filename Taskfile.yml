@@ -52,7 +52,7 @@ tasks:
     cmds:
       - go run ./cmd/chronik-sim --first "$(date +%s)" --seeds 20000
       - for: [SimulationWipes=200, SimulationMinority=200, SimulationCutover=200, KillNine=500, KillNine=500, KillNine=500, KillNine=500,
-          PowerCuts=400, Nemesis=100, Failpoints=3, BulkCatchUp=5000, IdleReplicas=100000, CrowdedCluster=10000]
+          PowerCuts=400, Failover=10, Nemesis=100, Failpoints=3, BulkCatchUp=5000, IdleReplicas=100000, CrowdedCluster=10000]
         task: sized
         vars: {TEST: "{{.ITEM}}"}
       - . .ci/env && CHRONIK_FUZZ=10m go run ./cmd/verify -again fuzz
@@ -61,6 +61,7 @@ tasks:
   sized:
     desc: one test with a CHRONIK_COUNT, as in TEST=KillNine=500
     cmds:
+      - test={{.TEST}} && git grep -q "^func Test${test%=*}(" # go test passes if no test has the name
       - . .ci/env && test={{.TEST}} && CHRONIK_FIGURES_OUT={{.FIGURES}} CHRONIK_COUNT=${test#*=} CHRONIK_SUITE=all
         go test -tags e2e -count=1 -timeout 8h -p 1 -v -run "^Test${test%=*}\$" ./actors/actortest ./cmd/internal/e2e/{clients,durability,replication}
 

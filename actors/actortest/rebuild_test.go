@@ -230,14 +230,11 @@ func TestRebuildReservesLargeBatches(t *testing.T) {
 // scattered batches are small.
 func TestRebuildUsesTheDevice(t *testing.T) {
 	suite.Require(t, suite.Extended)
-	for i, c := range []struct {
+	for _, c := range []struct {
 		partitions, batches, size int
 		bytesLimit                bool
 	}{{6, 64, 256 << 10, true}, {1, 512, 256 << 10, true}, {64, 16, 256 << 10, true}, {8, 4000, 4000, true}, {200, 20, 10_000, false}} {
 		t.Run(fmt.Sprintf("%d partitions of %d batches", c.partitions, c.batches), func(t *testing.T) {
-			if i > 0 {
-				suite.Require(t, suite.Extended)
-			}
 			r := newRebuild(t, 1<<30, c.partitions, c.batches, c.size)
 			r.Knobs.FlushBytes = 0 // the default, which also says how often progress is stored
 			r.target.Disk = memfs.NewMem()

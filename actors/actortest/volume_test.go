@@ -120,9 +120,6 @@ func TestProducersKeepTheirRateBesideAReplay(t *testing.T) {
 	const rate, seconds = 50_000_000, 8
 	for _, batchBytes := range []int{4 << 10, 16 << 10, 256 << 10} {
 		t.Run(fmt.Sprint(batchBytes), func(t *testing.T) {
-			if batchBytes != 16<<10 {
-				suite.Require(t, suite.Extended)
-			}
 			l := newSteadyLoad(t, batchBytes, rate)
 			l.Nodes[0].UseVolume(vfs.GP3)
 			l.RunFor(5 * time.Second)

@@ -102,7 +102,8 @@ func Restore(initial []byte, from *cluster.Image, origin cluster.Origin, seeds m
 	return makeSnapshot(im, birthPosition, s.conf()).encode(), notes, nil
 }
 
-// restoredNeeds returns the levels that the configs of a restore point need, without those that the releases waive.
+// restoredNeeds returns the levels that the configs of a restore point need. It leaves out the low levels that released
+// versions did not check, so that a restore which they allowed is still allowed.
 func restoredNeeds(from *cluster.Image) (needs []config.Need) {
 	add := func(resource kmsg.ConfigResourceType, waivedUpTo cluster.FeatureLevel, all ...map[string]string) {
 		for _, configs := range all {

@@ -178,8 +178,10 @@ func try(ctx context.Context, m mutant) (killer string, err error) {
 	if err != nil {
 		return "", err
 	}
-	// GOFLAGS also reaches the go build of tests that run the server.
-	env := append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+overlay, "CHRONIK_BINARY=", "CHRONIK_BUILD_DIR="+dir)
+	// GOFLAGS also reaches the go build of tests that run the server. With CHRONIK_CI, a missing tool would pass for
+	// finding the bug.
+	env := append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+overlay, "CHRONIK_BUILD_DIR="+dir,
+		"CHRONIK_BINARY=", "CHRONIK_CI=", "CHRONIK_SEED=")
 	build := exec.CommandContext(ctx, "go", "build", "-o", os.DevNull, "./"+filepath.Dir(m.file))
 	build.Env = env
 	if out, err := build.CombinedOutput(); err != nil {

@@ -20,8 +20,7 @@ type subject struct {
 const (
 	e2eTest = "go test -tags e2e -count=1 -timeout 1h -p 1 "
 	race    = "-race -gcflags='all=-l -dwarf=false'" // as in .ci/run
-	// Each release has a directory that is named after its commit.
-	lastRelease = `$(git rev-list --no-walk=sorted $(ls testdata/formats | grep -xE '[0-9a-f]{7,}') | head -1)`
+
 )
 
 // toolchains are the two newest releases of Go. One is in use, and the part "go" checks the other.
@@ -44,7 +43,7 @@ var subjects = []subject{
 	}},
 	{name: "race-servers", parts: 1, list: scripts(job{name: "race-servers", alone: true, script: `
 		CGO_ENABLED=1 go build ` + race + ` -o "$BUILT/server" ./cmd/chronik-server
-		CHRONIK_BINARY=$BUILT/server CHRONIK_SUITE=quick,integration ` + e2eTest + `-parallel 1 ./cmd/internal/e2e/... \
+		CHRONIK_BINARY=$BUILT/server CHRONIK_SUITE=quick,integration,extended ` + e2eTest + `-short -parallel 1 ./cmd/internal/e2e/... -skip OlderReleases \
 			-run 'TestKillNine|TestFranzGo|TestRolling|TestTopicConfigs|TestHostile|TestDeletedTopic|TestReassign$|TestWiped|TestJoin'`})},
 	{name: "platforms", parts: 1, list: scripts(
 		job{name: "darwin", script: "GOOS=darwin GOARCH=arm64 go vet -tags e2e ./..."},
@@ -61,12 +60,27 @@ var subjects = []subject{
 			. .ci/env
 			GOTOOLCHAIN=local CHRONIK_BINARY=$BUILT/server CHRONIK_SUITE=quick,integration ` + e2eTest + `./cmd/internal/e2e/release \
 				-run 'TestReleased|TestRelease[A-Z]|TestRollingUpgrade$'`})},
-	{name: "fuzz", parts: 2, list: fuzzJobs},
-	{name: "gate", parts: 2, list: mutantJobs("-gate", "")},
-	{name: "mutants", parts: 2, list: mutantJobs("", `-since "`+lastRelease+`" -draw 30 -by "$(git rev-parse HEAD^{tree})"`)},
-	// One short round shows that the benchmark works, and writes nothing.
-	{name: "bench", parts: 1, list: scripts(job{name: "bench", alone: true, script: "CHRONIK_BENCH_ROWS=all CHRONIK_BENCH_ROUNDS=1 " +
-		"CHRONIK_BENCH_SECONDS=1 CHRONIK_BENCH_MB=200 CHRONIK_SUITE=benchmark " + e2eTest + "-v -run '^TestBench$' ./cmd/internal/e2e/bench"})},
+	{name: "fuzz", parts: 2, list: functionJobs(func(dir string, f testFunction) (job, bool) {
+		return job{script: ".ci/fuzz ./" + dir + " " + f.name}, strings.HasPrefix(f.name, "Fuzz")
+	})},
+	{name: "gate", parts: 2, list: func() ([]job, error) { return mutantJobs("-gate", "") }},
+	{name: "mutants", parts: 4, list: func() ([]job, error) {
+		// Each release has a directory that is named after its commit.
+		releases, err := output(`git rev-list --no-walk=sorted $(ls testdata/formats | grep -xE '[0-9a-f]{7,}')`)
+		if err != nil {
+			return nil, err
+		}
+		now, err := currentCode() // the same files must give the same jobs
+		if err != nil {
+			return nil, err
+		}
+		return mutantJobs("", "-since "+releases[0]+" -draw 30 -by "+now.Tree)
+	}},
+	// One short round shows that a benchmark works, and writes nothing.
+	{name: "bench", parts: 2, list: functionJobs(func(dir string, f testFunction) (job, bool) {
+		return job{alone: true, script: "CHRONIK_BENCH_ROWS=all CHRONIK_BENCH_ROUNDS=1 CHRONIK_BENCH_SECONDS=1 CHRONIK_BENCH_MB=200 " +
+			"CHRONIK_SUITE=benchmark " + e2eTest + "-short -v -run '^" + f.name + "$' ./" + dir}, f.calls("Benchmark)")
+	})},
 	{name: "vulnerabilities", parts: 1, list: scripts(job{name: "govulncheck", script: "go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./..."})},
 }
 
@@ -84,16 +98,14 @@ func otherGo() string {
 }
 
 // mutantJobs has a job for each bug that the flags in choice select from a table of cmd/mutants.
-func mutantJobs(table, choice string) func() ([]job, error) {
-	return func() (jobs []job, err error) {
-		command := "go run ./cmd/mutants " + table
-		lines, err := output(command + " -list " + choice)
-		for _, line := range lines {
-			row, promise, _ := strings.Cut(line, " ")
-			jobs = append(jobs, job{name: promise + "-row-" + row, script: command + " -row " + row})
-		}
-		return jobs, err
+func mutantJobs(table, choice string) (jobs []job, err error) {
+	command := "go run ./cmd/mutants " + table
+	lines, err := output(command + " -list " + choice)
+	for _, line := range lines {
+		row, promise, _ := strings.Cut(line, " ")
+		jobs = append(jobs, job{name: promise + "-row-" + row, script: command + " -row " + row})
 	}
+	return jobs, err
 }
 
 type part struct {
@@ -131,7 +143,7 @@ func (p part) jobs() (jobs []job, err error) {
 		jobs = append(jobs, all[i])
 	}
 	if err == nil && len(jobs) == 0 {
-		err = errors.New("there are none")
+		err = errors.New("no jobs found")
 	}
 	return jobs, err
 }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -72,7 +73,7 @@ func (p part) run(ctx context.Context, out io.Writer, v *verdict) error {
 
 type runner struct {
 	built string
-	began time.Time // less the time of earlier runs
+	began time.Time // moved back by the time of earlier runs
 
 	mu      sync.Mutex
 	out     io.Writer
@@ -105,12 +106,12 @@ func (r *runner) execute(ctx context.Context, j job) (passed bool, err error) {
 	}
 	defer func() { _ = log.Close() }()
 	cmd := exec.CommandContext(ctx, "bash", "-exc", j.script)
-	// CHRONIK_CI makes a missing client a failure. Variables that would change what runs are cleared.
-	cmd.Env = append(os.Environ(), "BUILT="+r.built, "CHRONIK_CI=1", "CHRONIK_SUITE=", "CHRONIK_COUNT=", "CHRONIK_BINARY=")
+	cmd.Env = append(slices.DeleteFunc(os.Environ(), changesTests), "BUILT="+r.built, "CHRONIK_CI=1") // a missing client fails
 	cmd.Stdout, cmd.Stderr = log, log
 	// In its own process group, the job cannot die of Ctrl-C before ctx is done, which would count as a failure.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
+	cmd.WaitDelay = 10 * time.Second
 	began := time.Now()
 	failure := cmd.Run()
 	if ctx.Err() != nil {
@@ -124,6 +125,12 @@ func (r *runner) execute(ctx context.Context, j job) (passed bool, err error) {
 	defer r.mu.Unlock()
 	_, err = fmt.Fprintln(r.out, result, time.Since(began).Round(time.Second))
 	return failure == nil, err
+}
+
+// changesTests reports whether a variable of the caller's could change what a verdict means.
+func changesTests(variable string) bool {
+	name, _, _ := strings.Cut(variable, "=")
+	return strings.HasPrefix(name, "CHRONIK_") && name != "CHRONIK_TOOLS" && name != "CHRONIK_FUZZ"
 }
 
 func (r *runner) record(j job, passed bool) error {

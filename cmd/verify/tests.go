@@ -19,6 +19,7 @@ type testPackage struct {
 // testFunction is a test or a fuzzer.
 type testFunction struct{ name, body string }
 
+// calls reports whether the function itself, not a helper, uses something of package suite.
 func (f testFunction) calls(text string) bool { return strings.Contains(f.body, "suite."+text) }
 
 var declaration = regexp.MustCompile(`(?ms)^func ((?:Test|Fuzz)\w*)\(\w+ \*testing\.[TF]\) \{(?:[^\n]*\}$|.*?^\})`)
@@ -85,14 +86,18 @@ func testJobs(match func(dir string) bool, compile, flags string) ([]job, error)
 	return slices.Concat(simulations, alone, extended, rest, integration), err
 }
 
-func fuzzJobs() (jobs []job, err error) {
-	packages, err := testPackages(func(string) bool { return true })
-	for _, p := range packages {
-		for _, f := range p.functions {
-			if strings.HasPrefix(f.name, "Fuzz") {
-				jobs = append(jobs, job{name: p.name() + "." + f.name, script: ".ci/fuzz ./" + p.dir + " " + f.name})
+// functionJobs has a job for each test or fuzzer that pick accepts.
+func functionJobs(pick func(dir string, f testFunction) (job, bool)) func() ([]job, error) {
+	return func() (jobs []job, err error) {
+		packages, err := testPackages(func(string) bool { return true })
+		for _, p := range packages {
+			for _, f := range p.functions {
+				if j, ok := pick(p.dir, f); ok {
+					j.name = p.name() + "." + f.name
+					jobs = append(jobs, j)
+				}
 			}
 		}
+		return jobs, err
 	}
-	return jobs, err
 }

@@ -53,7 +53,7 @@ func Timed(t testing.TB) bool {
 }
 
 // Alone marks a test whose times or memory can be judged only on an idle machine; `task verify` runs nothing beside
-// it. While times are not judged, the test runs in parallel.
+// it. Call it in the test function itself. While times are not judged, the test runs in parallel.
 func Alone(t *testing.T) {
 	t.Helper()
 	if !Timed(t) {

@@ -1,6 +1,11 @@
 package loader
 
-import "chronik/protocol/config"
+import (
+	"log/slog"
+	"strings"
+
+	"chronik/protocol/config"
+)
 
 func (l *loader) objectStore() {
 	l.s.ObjectStoreInstanceRole = l.boolean("object-store-instance-role")
@@ -14,4 +19,11 @@ func (l *loader) objectStore() {
 		return
 	}
 	l.s.ObjectStore = location.String()
+}
+
+func (l *loader) tiering() {
+	if p := l.properties[config.TieringSwitch]; strings.EqualFold(p.value, "true") && l.text("object-store") == "" {
+		l.notice(slog.LevelWarn, "setting has no effect", slog.String("setting", p.origin),
+			slog.String("detail", config.NeedsStore))
+	}
 }

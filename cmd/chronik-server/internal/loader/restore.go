@@ -3,7 +3,6 @@ package loader
 import (
 	"log/slog"
 	"strconv"
-	"strings"
 
 	"chronik/protocol/config"
 )
@@ -62,12 +61,5 @@ func (l *loader) needsRestore(name string) {
 	if l.text("restore-from") == "" {
 		l.notice(slog.LevelWarn, "setting has no effect", slog.String("setting", l.option(name).origin),
 			slog.String("detail", "It needs --restore-from."))
-	}
-}
-
-func (l *loader) tiering() {
-	if p := l.properties[config.TieringSwitch]; strings.EqualFold(p.value, "true") && l.text("object-store") == "" {
-		l.notice(slog.LevelWarn, "setting has no effect", slog.String("setting", p.origin),
-			slog.String("detail", config.NeedsStore))
 	}
 }

@@ -78,18 +78,16 @@ func TestSharedFiles(t *testing.T) {
 		return nil
 	})
 	whole(n)
-	if suite.Full(t) {
-		began := time.Now()
-		e2e.Eventually(t, 3*time.Minute, "the deleted records to leave the disk", func() (err error) {
-			eachFile(n.Dir, func(name string, _ fs.FileInfo) {
-				if b, _ := os.ReadFile(name); err == nil && bytes.Contains(b, secret) {
-					err = fmt.Errorf("%s has some", name)
-				}
-			})
-			return err
+	began := time.Now()
+	e2e.Eventually(t, 3*time.Minute, "the deleted records to leave the disk", func() (err error) {
+		eachFile(n.Dir, func(name string, _ fs.FileInfo) {
+			if b, _ := os.ReadFile(name); err == nil && bytes.Contains(b, secret) {
+				err = fmt.Errorf("%s has some", name)
+			}
 		})
-		t.Logf("no file has a deleted record after %v; %d MB are in use", time.Since(began), used()/1e6)
-	}
+		return err
+	})
+	t.Logf("no file has a deleted record after %v; %d MB are in use", time.Since(began), used()/1e6)
 	n.Kill()
 	copied := filepath.Join(t.TempDir(), "copy")
 	for _, command := range [][]string{{"cp", "-a", n.Dir, copied}, {e2e.Binary(t), "verify-log", copied}} {

@@ -21,11 +21,13 @@ const deadline = 3 * time.Minute
 
 func TestFromKafka(t *testing.T) {
 	suite.Require(t, suite.Integration)
+	suite.Alone(t)
 	migrate(t, e2e.KafkaSource{})
 }
 
 func TestFromKafkaCluster(t *testing.T) {
 	suite.Require(t, suite.Extended)
+	suite.Alone(t)
 	for _, version := range []string{"", e2e.Kafka3, e2e.Kafka2} {
 		t.Run(cmp.Or(version, "current"), func(t *testing.T) { migrate(t, e2e.KafkaSource{Version: version, Nodes: 3}) })
 	}

@@ -57,17 +57,9 @@ func TestHealthyClusterLogsNoWarnings(t *testing.T) {
 	c.Command(t, []string{"remove-node", "4"}, "removed from the cluster")
 	extra.WaitLine(t, `no longer a cluster member`, time.Minute)
 
-	// Elections on an overloaded machine may time out links, which is worth a warning.
-	overloaded := slices.ContainsFunc(nodes, func(n *e2e.Node) bool {
-		return len(linesMatching(n, "peer timed out|disk stalled")) > 0
-	})
-	if overloaded && !suite.Timed(t) {
-		t.Log("a node stalled, so warnings are not judged")
-	} else {
-		for _, n := range nodes {
-			if lines := linesMatching(n, `level=(WARN|ERROR)`); len(lines) > 0 {
-				t.Errorf("node %d:\n%s", n.ID, strings.Join(lines, "\n"))
-			}
+	for _, n := range nodes {
+		if lines := linesMatching(n, `level=(WARN|ERROR)`); len(lines) > 0 {
+			t.Errorf("node %d:\n%s", n.ID, strings.Join(lines, "\n"))
 		}
 	}
 

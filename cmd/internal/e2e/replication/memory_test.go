@@ -43,6 +43,7 @@ func memoryUnderFault(t *testing.T, tiered bool, fault func(*memoryRun, *e2e.Nod
 
 func TestMemoryUnderFaultsStopped(t *testing.T) {
 	suite.Require(t, suite.Extended)
+	suite.Alone(t)
 	memoryUnderFault(t, false, func(r *memoryRun, n *e2e.Node) {
 		n.Signal(syscall.SIGTERM)
 		n.WaitExit(r.t, time.Minute)
@@ -54,6 +55,7 @@ func TestMemoryUnderFaultsStopped(t *testing.T) {
 
 func TestMemoryUnderFaultsFrozen(t *testing.T) {
 	suite.Require(t, suite.Extended)
+	suite.Alone(t)
 	memoryUnderFault(t, false, func(r *memoryRun, n *e2e.Node) {
 		n.Signal(syscall.SIGSTOP)
 		// Otherwise the producer sits out several timeouts, while no node gets anything.
@@ -69,6 +71,7 @@ func TestMemoryUnderFaultsFrozen(t *testing.T) {
 
 func TestMemoryUnderFaultsCut(t *testing.T) {
 	suite.Require(t, suite.Extended)
+	suite.Alone(t)
 	memoryUnderFault(t, false, func(r *memoryRun, n *e2e.Node) {
 		r.writeWith(n, `"kind":"drop-link","node":1`, `"kind":"drop-link","node":2`)
 	})
@@ -76,6 +79,7 @@ func TestMemoryUnderFaultsCut(t *testing.T) {
 
 func TestMemoryUnderFaultsSlow(t *testing.T) {
 	suite.Require(t, suite.Extended)
+	suite.Alone(t)
 	memoryUnderFault(t, false, func(r *memoryRun, n *e2e.Node) {
 		r.writeWith(n, `"kind":"slow-volume","requests":3000,"bytes":10000000,"delay":"1ms"`)
 	})
@@ -83,6 +87,7 @@ func TestMemoryUnderFaultsSlow(t *testing.T) {
 
 func TestMemoryUnderFaultsWiped(t *testing.T) {
 	suite.Require(t, suite.Extended)
+	suite.Alone(t)
 	memoryUnderFault(t, false, func(r *memoryRun, n *e2e.Node) {
 		r.write()
 		n.Kill()
@@ -96,6 +101,7 @@ func TestMemoryUnderFaultsWiped(t *testing.T) {
 
 func TestMemoryUnderFaultsBucket(t *testing.T) {
 	suite.Require(t, suite.Extended)
+	suite.Alone(t)
 	memoryUnderFault(t, true, func(r *memoryRun, _ *e2e.Node) {
 		r.bucket.Down.Store(true)
 		r.write()

@@ -15,6 +15,7 @@ import (
 // links but one, then a slow disk, then slow links.
 func TestPartialFailures(t *testing.T) {
 	suite.Require(t, suite.Extended)
+	suite.Alone(t)
 	const partitions = 10
 	c := e2e.StartCluster(t, 5, "--enable-fault-injection", "--cluster-secret", "0123456789abcdef0123456789abcdef",
 		"--config", e2e.ConfigFile(t, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n"+

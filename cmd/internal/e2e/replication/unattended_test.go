@@ -33,6 +33,7 @@ type unattended struct {
 // TestUnattendedCluster grows, damages and restarts a cluster under checked load, without an admin command.
 func TestUnattendedCluster(t *testing.T) {
 	suite.Require(t, suite.Extended)
+	suite.Alone(t)
 	nodes := rackedNodes(t, 9)
 	u := &unattended{t: t}
 	u.start(nodes[:3])
