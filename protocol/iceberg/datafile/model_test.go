@@ -11,7 +11,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/format"
 
 	"chronik/protocol/iceberg"
 	"chronik/protocol/iceberg/datafile/datafiletest"
@@ -249,43 +249,45 @@ func (l leaf) entries(o object, rep, def, lists int) (all []entry) {
 	}
 }
 
-func modelOf(v parquet.Value) any {
-	switch v.Kind() {
-	case parquet.Boolean:
-		return v.Boolean()
-	case parquet.Int32:
-		return big.NewInt(int64(v.Int32()))
-	case parquet.Int64:
-		return big.NewInt(v.Int64())
-	case parquet.Float:
-		return float64(v.Float())
-	case parquet.Double:
-		return v.Double()
-	case parquet.FixedLenByteArray:
-		return signed(v.ByteArray())
-	case parquet.ByteArray:
-		return string(v.ByteArray())
+func modelOf(v datafiletest.Value) any { return plainModel(v.Type, v.Data) }
+
+func plainModel(typ format.Type, b []byte) any {
+	switch {
+	case b == nil:
+		return nil
+	case typ == format.Boolean && len(b) == 1:
+		return b[0] != 0
+	case typ == format.Int32 && len(b) == 4:
+		return big.NewInt(int64(int32(le.Uint32(b))))
+	case typ == format.Int64 && len(b) == 8:
+		return big.NewInt(int64(le.Uint64(b)))
+	case typ == format.Float && len(b) == 4:
+		return float64(math.Float32frombits(le.Uint32(b)))
+	case typ == format.Double && len(b) == 8:
+		return math.Float64frombits(le.Uint64(b))
+	case typ == format.FixedLenByteArray:
+		return signed(b)
 	}
-	return nil
+	return string(b) // also a number of the wrong size, which then equals no model
 }
 
 // boundOf reads the specification's binary form.
 func boundOf(kind iceberg.Kind, b []byte) any {
 	switch kind {
 	case iceberg.Boolean:
-		return modelOf(parquet.Boolean.Value(b))
+		return plainModel(format.Boolean, b)
 	case iceberg.Int, iceberg.Date:
-		return modelOf(parquet.Int32.Value(b))
+		return plainModel(format.Int32, b)
 	case iceberg.Float:
-		return modelOf(parquet.Float.Value(b))
+		return plainModel(format.Float, b)
 	case iceberg.Double:
-		return modelOf(parquet.Double.Value(b))
+		return plainModel(format.Double, b)
 	case iceberg.Decimal:
 		return signed(b)
 	case iceberg.String, iceberg.Binary:
 		return string(b)
 	}
-	return modelOf(parquet.Int64.Value(b))
+	return plainModel(format.Int64, b)
 }
 
 func less(a, b any) bool {
@@ -326,17 +328,14 @@ func checkFile(t *testing.T, s iceberg.Schema, f File, want []object) {
 	if len(rows) != len(want) || f.Stats.Rows != int64(len(want)) || f.Stats.Size != int64(len(f.Data)) || len(f.Stats.Columns) != len(leaves) {
 		t.Fatalf("read %d rows of %d; statistics: %+v", len(rows), len(want), f.Stats)
 	}
-	file, err := parquet.OpenFile(bytes.NewReader(f.Data), f.Stats.Size)
-	if err != nil {
-		t.Fatal(err)
-	}
+	groups := datafiletest.Footer(f.Data).RowGroups
 	for i, l := range leaves {
 		path, repeated := l.path()
 		var values []any
 		for n, r := range rows {
 			var got []entry
 			for _, v := range r.Leaves[path] {
-				got = append(got, entry{v.RepetitionLevel(), v.DefinitionLevel(), modelOf(v)})
+				got = append(got, entry{v.Rep, v.Def, modelOf(v)})
 				values = append(values, modelOf(v))
 			}
 			if want := l.entries(want[n], 0, 0, 0); i >= baseLeaves && fmt.Sprint(got) != fmt.Sprint(want) {
@@ -344,14 +343,14 @@ func checkFile(t *testing.T, s iceberg.Schema, f File, want []object) {
 			}
 		}
 		checkStats(t, l[len(l)-1], f.Stats.Columns[i], values, i < 100 && !repeated)
-		for _, g := range file.Metadata().RowGroups {
+		for _, g := range groups {
 			chunk := g.Columns[i].MetaData
 			nulls, stats := int64(0), chunk.Statistics
 			for _, v := range values[:chunk.NumValues] {
 				if v == nil {
 					nulls++
-				} else if kind := parquet.Kind(chunk.Type); stats.MaxValue != nil {
-					lower, upper := modelOf(kind.Value(stats.MinValue)), modelOf(kind.Value(stats.MaxValue))
+				} else if stats.MaxValue != nil {
+					lower, upper := plainModel(chunk.Type, stats.MinValue), plainModel(chunk.Type, stats.MaxValue)
 					if isNaN(v) || less(v, lower) || less(upper, v) {
 						t.Fatalf("%s: Parquet's bounds %v and %v exclude %v", path, lower, upper, v)
 					}
