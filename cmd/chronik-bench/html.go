@@ -3,12 +3,12 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"html/template"
+	"math"
 	"os"
+	"slices"
 	"strings"
-
-	chart "github.com/go-analyze/charts/chartdraw"
-	"github.com/go-analyze/charts/chartdraw/drawing"
 )
 
 var page = template.Must(template.New("report").Parse(`<!doctype html><meta charset="utf-8"><title>chronik-bench</title>
@@ -40,11 +40,7 @@ func writeReport(file string, v any, brokers []named) error {
 		}},
 		{"latency by percentile, ms", "percentile (50 to 99.99, in equal steps)", curveOf},
 	} {
-		svg, err := plot(p.title, p.x, brokers, p.of)
-		if err != nil {
-			return err
-		}
-		if svg != "" {
+		if svg := plot(p.title, p.x, brokers, p.of); svg != "" {
 			plots = append(plots, template.HTML(svg))
 		}
 	}
@@ -72,32 +68,62 @@ func curveOf(r result) (xs, ys []float64) {
 }
 
 // plot draws a line per round, with a colour per broker. It returns "" if there are fewer than two points.
-func plot(title, x string, brokers []named, of func(result) ([]float64, []float64)) (string, error) {
-	c := chart.Chart{Title: title, Width: 900, Height: 320, Background: chart.Style{Padding: chart.Box{Top: 50, Left: 20}}, XAxis: chart.XAxis{Name: x}}
-	top := 0.0
-	for i, b := range brokers {
-		for k, r := range b.Rounds {
+func plot(title, x string, brokers []named, of func(result) ([]float64, []float64)) string {
+	const left, right, top, bottom = 70, 870, 50, 270
+	maxX, maxY := 1.0, 0.001
+	for _, b := range brokers {
+		for _, r := range b.Rounds {
 			xs, ys := of(r)
 			if len(xs) < 2 {
-				return "", nil
+				return ""
 			}
-			for _, y := range ys {
-				top = max(top, y)
-			}
-			s := chart.ContinuousSeries{XValues: xs, YValues: ys, Style: chart.Style{StrokeWidth: 2, StrokeColor: drawing.ColorFromHex([]string{"2a6fdb", "c0632a"}[i%2])}}
-			if k == 0 {
-				s.Name = b.Name
-			}
-			c.Series = append(c.Series, s)
+			maxX, maxY = max(maxX, slices.Max(xs)), max(maxY, slices.Max(ys))
 		}
 	}
-	c.YAxis = chart.YAxis{Range: &chart.ContinuousRange{Min: 0, Max: max(top, 0.001) * 1.05}}
-	if len(brokers) > 1 {
-		c.Elements = []chart.Renderable{chart.Legend(&c)}
+	svg := []byte(`<svg width="900" height="320" font-size="12">`)
+	draw := func(format string, args ...any) { svg = fmt.Appendf(svg, format+"\n", args...) }
+	label := func(x, y float64, anchor, colour, text string) {
+		draw(`<text x="%.1f" y="%.1f" text-anchor="%s" fill="%s">%s</text>`, x, y, anchor, colour, template.HTMLEscapeString(text))
 	}
-	var b bytes.Buffer
-	if err := c.Render(chart.SVG, &b); err != nil {
-		return "", err
+	label(left, 30, "start", "black", title)
+	label((left+right)/2, bottom+38, "middle", "black", x)
+	xTicks, yTicks := ticks(maxX), ticks(maxY)
+	atX := func(v float64) float64 { return left + (right-left)*v/slices.Max(xTicks) }
+	atY := func(v float64) float64 { return bottom - (bottom-top)*v/slices.Max(yTicks) }
+	for _, v := range xTicks {
+		label(atX(v), bottom+18, "middle", "gray", fmt.Sprintf("%.6g", v))
 	}
-	return b.String(), nil
+	for _, v := range yTicks {
+		label(left-8, atY(v)+4, "end", "gray", fmt.Sprintf("%.6g", v))
+		draw(`<path d="M%d %.1fH%d" stroke="#ddd"/>`, left, atY(v), right)
+	}
+	for i, b := range brokers {
+		colour := []string{"#2a6fdb", "#c0632a"}[i%2]
+		if len(brokers) > 1 {
+			label(right, float64(20+16*i), "end", colour, b.Name)
+		}
+		for _, r := range b.Rounds {
+			xs, ys := of(r)
+			var points []byte
+			for k := range xs {
+				points = fmt.Appendf(points, "%.1f,%.1f ", atX(xs[k]), atY(ys[k]))
+			}
+			draw(`<polyline points="%s" fill="none" stroke="%s" stroke-width="2"/>`, points, colour)
+		}
+	}
+	return string(svg) + "</svg>"
+}
+
+// ticks returns round, evenly spaced numbers from 0 to at least highest.
+func ticks(highest float64) (all []float64) {
+	step := math.Pow(10, math.Floor(math.Log10(highest)))
+	if highest < 2*step {
+		step /= 5
+	} else if highest < 5*step {
+		step /= 2
+	}
+	for i := range int(math.Ceil(highest/step)) + 1 {
+		all = append(all, float64(i)*step)
+	}
+	return all
 }

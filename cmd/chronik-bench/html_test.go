@@ -8,11 +8,11 @@ import (
 // TestPlotEscapesText: the plot goes into the report as it is, and its legend shows names from the command line.
 func TestPlotEscapesText(t *testing.T) {
 	brokers := []named{{Name: "<b>&", Rounds: []result{{}}}, {Name: "other", Rounds: []result{{}}}}
-	svg, err := plot("title", "x", brokers, func(result) ([]float64, []float64) { return []float64{1, 2}, []float64{3, 4} })
-	if err != nil {
-		t.Fatal(err)
-	}
+	svg := plot("title", "x", brokers, func(result) ([]float64, []float64) { return []float64{1, 2}, []float64{3, 4} })
 	if strings.Contains(svg, "<b>") || !strings.Contains(svg, "&lt;b&gt;&amp;") {
 		t.Errorf("the name is not escaped:\n%s", svg)
+	}
+	if line := `points="470.0,105.0 870.0,50.0 "`; strings.Count(svg, line) != 2 {
+		t.Errorf("want two lines with %s:\n%s", line, svg)
 	}
 }
