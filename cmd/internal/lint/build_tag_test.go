@@ -3,8 +3,10 @@ package lint
 import (
 	"io/fs"
 	"os"
+	"os/exec"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -27,5 +29,28 @@ func TestEndToEndFilesAreTagged(t *testing.T) {
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+// TestQuickSuiteHasNoLargeLibraries guards the time of `go test ./...`, which compiles and vets whatever a file without
+// the tag e2e imports, even for a test that is skipped.
+func TestQuickSuiteHasNoLargeLibraries(t *testing.T) {
+	t.Parallel()
+	small := regexp.MustCompile(`/(hdrhistogram-go|porcupine|datadriven|go-difflib|keystore-go|pkcs8|go-pkcs12|jsonschema|x/text|x/time)(/|$)`)
+	libraries := func(args ...string) []string {
+		const format = `{{with .Module}}{{if not .Main}}{{$.ImportPath}}{{end}}{{end}}`
+		list := exec.Command("go", append([]string{"list", "-tags=", "-deps", "-f", format}, args...)...)
+		list.Dir, list.Stderr = "../../..", os.Stderr
+		out, err := list.Output()
+		if err != nil {
+			t.Fatalf("go list: %v", err)
+		}
+		return strings.Fields(string(out))
+	}
+	server := libraries("./cmd/chronik-server")
+	for _, p := range libraries("-test", "./...") {
+		if !slices.Contains(server, p) && !small.MatchString(p) {
+			t.Errorf("the server does not need %s; import it only in files with //go:build e2e, or list it as small", p)
+		}
 	}
 }

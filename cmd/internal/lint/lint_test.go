@@ -4,11 +4,17 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime/debug"
 	"strings"
 	"testing"
 
 	"go.yaml.in/yaml/v3"
 )
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // parsing and type checking mostly allocate
+	m.Run()
+}
 
 func TestProjectKeepsItsRules(t *testing.T) {
 	bad, err := Check(filepath.Join("..", "..", ".."))

@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -22,7 +21,6 @@ import (
 // take minutes.
 func TestOtherPlatforms(t *testing.T) {
 	suite.Require(t, suite.Integration)
-	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	c := &platformChecker{t: t, fset: token.NewFileSet(), parsed: map[string]*ast.File{}}
 	c.check("darwin", "arm64")
 	c.check("linux", "arm64")
