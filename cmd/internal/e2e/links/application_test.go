@@ -3,6 +3,7 @@
 package links
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -128,7 +129,8 @@ type application struct {
 
 	current instance
 	runs    int64
-	parsed  int // lines of the current instance
+	parsed  int           // lines of the current instance
+	sent    []history.Mop // by the current instance, in the order of acknowledgement
 	// acked and position are one past the last offset that was acknowledged, and read.
 	acked, position [orderPartitions]int64
 	slowest         time.Duration // acknowledgement
@@ -139,27 +141,34 @@ func (a *application) start(s side) {
 	a.current, a.parsed = a.launch(s, a.name, int64(a.process)*1e9+a.runs*1e7), 0
 }
 
+// stop adds the instance's sends to the history in the order of sending, which is that of their values. Acknowledgements
+// come in another order if the Java client retries a batch that was stored, while a later one succeeds.
 func (a *application) stop(t *testing.T) {
 	a.current.stop()
 	a.collect(t)
+	slices.SortFunc(a.sent, func(x, y history.Mop) int { return cmp.Compare(x.Value, y.Value) })
+	for _, m := range a.sent {
+		a.history.Add(history.Op{Process: a.process, Type: history.OK, F: history.Send, Ops: []history.Mop{m}})
+	}
+	a.sent = nil
 }
 
-// collect adds new output to the history.
+// collect reads new output.
 func (a *application) collect(t *testing.T) {
 	for _, line := range a.current.lines()[a.parsed:] {
 		a.parsed++
-		op := history.Op{Process: a.process, Type: history.OK}
 		var partition int32
 		var offset, value, ms int64
 		var err error
 		switch event, fields, _ := strings.Cut(line, " "); event {
 		case "sent":
 			_, err = fmt.Sscan(fields, &partition, &offset, &value, &ms)
-			op.F, op.Ops = history.Send, []history.Mop{{Key: e2e.Key(orders, partition), Offset: offset, Value: value}}
+			a.sent = append(a.sent, history.Mop{Key: e2e.Key(orders, partition), Offset: offset, Value: value})
 			a.acked[partition], a.slowest = max(a.acked[partition], offset+1), max(a.slowest, time.Duration(ms)*time.Millisecond)
 		case "read":
 			_, err = fmt.Sscan(fields, &partition, &offset, &value)
-			op.F, op.Ops = history.Poll, []history.Mop{{Polled: map[string][][2]int64{e2e.Key(orders, partition): {{offset, value}}}}}
+			polled := map[string][][2]int64{e2e.Key(orders, partition): {{offset, value}}}
+			a.history.Add(history.Op{Process: a.process, Type: history.OK, F: history.Poll, Ops: []history.Mop{{Polled: polled}}})
 			if offset != a.position[partition] {
 				err = fmt.Errorf("want offset %d", a.position[partition])
 			}
@@ -170,11 +179,25 @@ func (a *application) collect(t *testing.T) {
 			if strings.HasPrefix(line, "%") { // librdkafka's log tells why it changed its epoch, which may duplicate records
 				t.Logf("%s, run %d: %s", a.name, a.runs, line)
 			}
-			continue
 		}
 		if err != nil {
 			t.Fatalf("%s, run %d: %q: %v", a.name, a.runs, line, err)
 		}
-		a.history.Add(op)
+	}
+}
+
+func TestSendsAreJudgedInTheOrderOfSending(t *testing.T) {
+	for output, reordered := range map[string]bool{
+		"sent 0 1 13 0,sent 0 0 10 0,read 0 0 10,read 0 1 13": false,
+		"sent 0 1 10 0,sent 0 0 13 0,read 0 0 13,read 0 1 10": true,
+		"sent 0 0 13 0,sent 0 1 10 0,read 0 0 13,read 0 1 10": true,
+	} {
+		a := &application{process: 1, history: history.NewRecorder(),
+			current: instance{lines: func() []string { return strings.Split(output, ",") }, stop: func() {}}}
+		a.stop(t)
+		found := history.Check(a.history.Ops())
+		if (len(found) > 0) != reordered || (reordered && found[0].Name != "nonmonotonic-send") {
+			t.Errorf("%s: %+v", output, found)
+		}
 	}
 }
