@@ -92,7 +92,8 @@ async function show() {
   open?.abort();
   open = new AbortController();
   document.querySelectorAll('dialog').forEach(dialog => dialog.close());
-  const [path, search] = (location.hash.slice(1) || '/').split(/\?(.*)/s);
+  let address = location.hash;
+  const [path, search] = (address.slice(1) || '/').split(/\?(.*)/s);
   const [section, page] = pages.get(path) ?? ['', notFound];
   const locked = session.login_required && !session.user;
   const {signal} = open, query = Object.fromEntries(new URLSearchParams(search));
@@ -112,11 +113,12 @@ async function show() {
     session.user !== '' && [session.restricted ? link('/me', {}, session.user) : muted(session.user),
       button('Log out', logOut, 'link')]);
   const view = {
-    signal, query, onUpdate: [], reload: show,
+    signal, query, onUpdate: [],
     /** Changes the address and repeats the page's requests, without building the page again. */
     update(change) {
-      if (view.signal.aborted) return;
+      if (signal.aborted || location.hash !== address) return; // the address changes before hashchange fires
       history.replaceState(null, '', `#${withQuery(path, Object.assign(view.query, change))}`);
+      address = location.hash;
       view.onUpdate.forEach(f => f());
     },
   };

@@ -3,7 +3,7 @@ import {chart} from './chart.js';
 import {configList} from './configs.js';
 import {retriesTab, stuckNotices} from './retries.js';
 import {may} from './rights.js';
-import {action, ask, badge, card, count, duration, empty, exactTime, field, fill, go, h, heading, input, link, listing, listQuery,
+import {action, ask, badge, card, count, duration, empty, exactTime, field, fill, h, heading, input, link, listing, listQuery,
   live, muted, notice, pager, planTable, plural, positionFields, positionOf, report, searchBox, sentence, table, tabs,
   tiles, time, toast, topicLink, visibleOnly} from './ui.js';
 
@@ -70,10 +70,10 @@ function undoReset(view, id) {
 }
 
 function deleteGroup(id) {
-  ask(`Delete ${id}`, 'Delete', h('p', 'This deletes the group and its offsets. It cannot be undone.'), async () => {
+  ask(`Delete ${id}`, 'Delete', h('p', 'This deletes the group and its offsets. It cannot be undone.'), async (_, proceed) => {
     await api('DELETE', '/group', {query: {id}});
     toast('Group deleted');
-    go('/groups');
+    proceed('/groups');
   }, 'danger');
 }
 

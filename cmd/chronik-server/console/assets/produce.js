@@ -23,7 +23,7 @@ function subjectNamed(subjects, name) {
 /** Opens the form for one record, with the subjects that are named after the topic filled in. */
 export async function produce({signal, query: {context}}, topic, done) {
   const {items = [], message} = await api('GET', '/subjects', {query: {topic}, signal}).catch(error => error);
-  if (signal.aborted || document.querySelector('dialog')) return;
+  if (signal.aborted || document.querySelector('dialog[open]')) return;
   const schema = (name, title) => h('div.pair',
     field(`${title}'s subject, to encode JSON`, input(`${name}_schema`, {list: 'subjects',
       placeholder: 'None, or SUBJECT[@VERSION]', value: subjectNamed(items, `${topic}-${name}`)})),

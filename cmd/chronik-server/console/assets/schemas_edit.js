@@ -1,7 +1,7 @@
 // Dialogs that change the cluster's schema registry.
 
 import {Failure, api} from './api.js';
-import {ask, askByName, field, go, h, input, pairs, plural, select, toast} from './ui.js';
+import {ask, askByName, field, h, input, pairs, plural, select, toast} from './ui.js';
 
 function references(text) {
   return pairs(text).map(([name, target]) => {
@@ -9,12 +9,6 @@ function references(text) {
     if (!subject) throw new Failure(`Write each reference as NAME=SUBJECT@VERSION: ${name}=${target}`);
     return {name, subject, version: Number(version)};
   });
-}
-
-/** Shows a subject's version, also if the address already names it. */
-function show(view, name, version) {
-  if (view.query.name === name) view.update({version, base: ''});
-  else go('/subject', {name, version});
 }
 
 /** from is the version that the form begins with, if any. */
@@ -27,10 +21,11 @@ export function registerSchema(view, from) {
       field('Format', select('type', [['AVRO', 'Avro'], ['PROTOBUF', 'Protobuf'], ['JSON', 'JSON Schema']], from?.type))),
     field('Schema', text),
     field('References, one NAME=SUBJECT@VERSION per line', h('textarea', {name: 'references', rows: 2}, known)),
-  ], async ({name, type, schema, ...rest}) => {
+  ], async ({name, type, schema, ...rest}, proceed) => {
     const s = await api('POST', '/subject', {query: {name}, body: {type, schema, references: references(rest.references)}});
     toast(`The schema is version ${s.version} of ${s.subject}, with id ${s.id}`);
-    show(view, s.subject, s.version);
+    if (view.query.name === s.subject) view.update({version: s.version, base: ''}); // the address may name it already
+    else proceed('/subject', {name: s.subject, version: s.version});
   }).classList.add('wide');
 }
 
@@ -39,11 +34,11 @@ export function deleteSchema(view, s) {
   const {name} = s, permanent = s.deleted_versions.includes(s.version), all = permanent ? s.deleted_versions : s.versions;
   const choice = field('Delete', select('version', [[s.version, `Version ${s.version}`],
     ...permanent && s.versions.length > 0 ? [] : [['all', `The subject, with ${plural(all.length, 'version')}`]]]));
-  const submit = async ({version}) => {
+  const submit = async ({version}, proceed) => {
     const {deleted} = await api('DELETE', '/subject', {query: {name, version, permanent}});
     toast(`Deleted ${plural(deleted.length, 'version')}`);
-    if (permanent) go('/subjects');
-    else show(view, name, s.version);
+    if (permanent) proceed('/subjects');
+    else view.update({version: s.version, base: ''});
   };
   if (permanent) {
     askByName(`Permanently delete from ${name}`, 'Delete', 'subject', name,
@@ -62,7 +57,7 @@ const choices = {
 /** Without a name, this configures the registry. */
 export async function configureSchemas(view, name) {
   const now = await api('GET', '/subject/config', {query: {name}, signal: view.signal}).catch(error => error);
-  if (view.signal.aborted || document.querySelector('dialog')) return;
+  if (view.signal.aborted || document.querySelector('dialog[open]')) return;
   if (now instanceof Failure) return toast(now.message);
   const control = key => select(key, [['', `${name ? 'Inherited' : 'Default'}${now[`own_${key}`] ? '' : ` (${now[key]})`}`],
     ...choices[key].map(value => [value, value])], now[`own_${key}`]);

@@ -5,7 +5,7 @@ import {recordsTab} from './records.js';
 import {may} from './rights.js';
 import {schemasTab} from './schemas.js';
 import {tableTab} from './tables.js';
-import {action, ask, askByName, badge, bytes, card, count, empty, field, fill, go, h, heading, input, link, listQuery, live,
+import {action, ask, askByName, badge, bytes, card, count, empty, field, fill, h, heading, input, link, listQuery, live,
   menu, muted, notice, pager, pairs, planTable, plural, positionFields, positionOf, rate, rateOf, searchBox, sentence, sum, table,
   tabs, toast, topicLink} from './ui.js';
 
@@ -16,11 +16,11 @@ function createTopic() {
     field('Partitions', number('partitions')),
     field('Replication factor', number('replicas')),
     field('Configs, one NAME=VALUE per line', h('textarea', {name: 'configs', rows: 3, placeholder: 'retention.ms=7d'})),
-  ], async ({name, partitions, replicas, configs}) => {
+  ], async ({name, partitions, replicas, configs}, proceed) => {
     await api('POST', '/topics', {body: {name, partitions: Number(partitions), replication_factor: Number(replicas),
       configs: Object.fromEntries(pairs(configs))}});
     toast(`Created ${name}`);
-    go('/topic', {name});
+    proceed('/topic', {name});
   });
 }
 
@@ -95,7 +95,7 @@ function addPartitions(view, name) {
   ], async ({add}) => {
     const result = await api('POST', `${topicPath(name)}/partitions`, {body: {add: Number(add)}});
     toast(`${name} has ${plural(result.partition_count, 'partition')}`);
-    view.reload();
+    view.update({});
   });
 }
 
@@ -112,10 +112,10 @@ function deleteTopic(name) {
     t.mirror && ' While its link exists, what the source still has is copied anew.'));
   askByName(`Delete ${name}`, 'Delete', 'topic', name,
     [h('p', 'This deletes the topic and all its records. The files of its Iceberg table, if it has one, stay.', amount), outlook],
-    async () => {
+    async (_, proceed) => {
       await api('DELETE', topicPath(name));
       toast(`Deleted ${name}`);
-      go('/topics');
+      proceed('/topics');
     });
 }
 
@@ -141,7 +141,7 @@ function deleteRecords(view, name) {
     ], async () => {
       await api('POST', path, {body: plan});
       toast('Records deleted');
-      view.reload();
+      view.update({});
     });
   });
 }
@@ -187,7 +187,7 @@ export function topicPage(view) {
   const described = describe(name), records = muted(''), mirrorNotice = h('div.stack'), actions = h('div.bar');
   const showCount = t => fill(records, t.records >= 0 && plural(t.records, 'record'),
     t.waiting && `, ${count(t.waiting)} not due yet`);
-  view.onUpdate.push(() => content === recordsTab && describe(name).then(showCount));
+  view.onUpdate.push(() => describe(name).then(showCount));
   described.then(t => {
     showCount(t);
     fill(mirrorNotice, t.mirror && notice('warning', `This topic is a mirror (${t.mirror.state})`,

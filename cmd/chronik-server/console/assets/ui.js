@@ -289,11 +289,15 @@ export function form(content, buttons, submit) {
   return element;
 }
 
-/** A form in a dialog, which closes when submit succeeds. */
+/**
+ * A form in a dialog, which closes when submit(values, proceed) succeeds. proceed is like go, but does nothing if the user has
+ * closed the dialog or left the page meanwhile.
+ */
 export function ask(title, verb, content, submit, style = 'primary') {
   const buttons = [button('Cancel', () => dialog.close()), h(`button.${style}`, {type: 'submit'}, verb)];
   const dialog = modal('', form([h('h2', title), content], buttons, async values => {
-    await submit(values);
+    const address = location.hash;
+    await submit(values, (...to) => dialog.open && location.hash === address && go(...to));
     dialog.close();
   }));
   return dialog;
@@ -301,9 +305,10 @@ export function ask(title, verb, content, submit, style = 'primary') {
 
 /** ask for a change that destroys data. The user has to type the name of a topic or subject. */
 export function askByName(title, verb, kind, name, content, submit) {
-  return ask(title, verb, [content, field(`Type the ${kind}'s name to confirm`, input('confirm', {required: true}))], values => {
+  const confirm = field(`Type the ${kind}'s name to confirm`, input('confirm', {required: true}));
+  return ask(title, verb, [content, confirm], (values, proceed) => {
     if (values.confirm !== name) throw new Failure(`That is not the ${kind}'s name.`);
-    return submit(values);
+    return submit(values, proceed);
   }, 'danger');
 }
 

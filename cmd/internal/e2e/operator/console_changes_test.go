@@ -90,6 +90,72 @@ func TestConsoleChanges(t *testing.T) {
 	b.changeSchemas()
 }
 
+// TestConsoleLateResponses holds a response while the user goes on, and expects it to leave the user there.
+func TestConsoleLateResponses(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	b := openBrowser(t)
+	n := e2e.StartStandalone(t)
+	direct := consoleUser{t: t}.at(n)
+	direct.await("GET /subjects", "", "items")
+	direct.expect(200, "POST /topics", `{"name":"orders","partitions":1}`)
+	b.do(chromedp.Navigate("http://" + n.MetricsAddr() + "/#/"))
+	const leave = `location.hash = '/groups'` // the response then comes before the hashchange event
+	for _, c := range []struct {
+		name, page, request string
+		clicks              []string // up to the request; NAME=VALUE fills a field
+		meanwhile           []string // clicks while the response is held
+		last, want          string
+	}{
+		{"a refresh after leaving", "/subjects", "PATCH", []string{"Configure", "compatibility=FULL", "Save"}, nil, leave, "No groups yet"},
+		{"a new topic after leaving", "/topics", "POST", []string{"Create topic", "name=a", "Create"}, nil, leave, "No groups yet"},
+		{"a new topic under another dialog", "/topics", "POST", []string{"Create topic", "name=b", "Create"},
+			[]string{"Cancel", "Create topic"}, "", "Create a topic"},
+		{"a refresh under another dialog", "/topic?name=orders", "POST", []string{"Add partitions", "Add"},
+			[]string{"Cancel", "Delete records"}, "", "Delete records of orders"},
+		{"a dialog after a closed one", "/subjects", "GET api/v1/subject/config", []string{"Configure"},
+			[]string{"Register a schema"}, "top.close()", "Configure the registry"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			b := &browser{t, b.ctx}
+			b.open("/missing")
+			b.sees("no such page")
+			b.open(c.page)
+			b.hold(c.request)
+			for _, step := range c.clicks {
+				if name, value, ok := strings.Cut(step, "="); ok {
+					b.enter(name, value)
+				} else {
+					b.click(step)
+				}
+			}
+			b.until(`window.release`)
+			for _, label := range c.meanwhile {
+				b.click(label)
+			}
+			b.until(`(() => { ` + c.last + `; release(); return true; })()`)
+			b.until(`settled`)
+			b.sees(c.want)
+		})
+	}
+}
+
+// hold keeps back the response to the next request that begins like "METHOD path", until a script calls release(). The page
+// then handles it before any event. settled becomes true after the events that follow.
+func (b *browser) hold(request string) {
+	b.until(`(real => {
+		window.release = window.settled = null;
+		return window.fetch = async (url, options) => {
+			if (!(options.method + ' ' + url).startsWith(%s)) return real(url, options);
+			window.fetch = real;
+			const response = await real(url, options), text = await response.text();
+			await new Promise(resolve => { release = resolve; });
+			requestAnimationFrame(() => setTimeout(() => { settled = true; }));
+			return Object.assign(response, {text: async () => text});
+		};
+	})(fetch)`, request)
+}
+
 // export returns the file of an export whose result has a text.
 func (b *browser) export(format, result string) string {
 	b.until(`URL.createObjectURL = blob => { window.file = ''; blob.text().then(text => { file = text; }); return 'data:,'; }`)
