@@ -3,6 +3,7 @@ package extension
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -64,7 +65,29 @@ func Exchange[Req, Resp any](ctx context.Context, to kmsg.Requestor, c *Call[Req
 		return resp, nil, err
 	}
 	resp, err = c.Response(outer)
+	if failure, ok := errors.AsType[*Error](err); ok && c.Via != Release {
+		explain(ctx, to, c.Name, failure)
+	}
 	return resp, outer, err
+}
+
+// explain corrects the failure of a call that the broker may lack. It asks for the broker's release, so that only users
+// of Chronik are told to upgrade.
+func explain(ctx context.Context, to kmsg.Requestor, name string, e *Error) {
+	e.Unknown = *e == *Unsupported(name)
+	untagged := e.inferred && e.Code == kerror.ClusterAuthorizationFailed // see readInBand
+	if !e.Unknown && !untagged {
+		return
+	}
+	_, outer, _ := Exchange(ctx, to, &Call[None, string]{Name: "release", Via: Release}, None{})
+	switch resp, answered := outer.(*kmsg.ApiVersionsResponse); {
+	case !answered || resp.ErrorCode != 0:
+	case !IsChronik(resp):
+		e.Unknown, e.NotChronik = true, true
+		e.Message = NeedsChronik(name).Message
+	case e.Unknown:
+		e.Message = fmt.Sprintf("%q is not supported: a node runs an older release; upgrade it", name)
+	}
 }
 
 // Request returns the Kafka request that carries req.

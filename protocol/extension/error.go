@@ -16,6 +16,8 @@ type Error struct {
 	Message string
 	// inferred is set if the carrier has no room for a code, so that Code is only the closest one.
 	inferred bool
+	// Do and Exchange set Unknown if the broker lacks the call, and NotChronik if it is no older Chronik.
+	Unknown, NotChronik bool
 }
 
 // Errorf returns an Error with a formatted message.
@@ -31,10 +33,16 @@ func ErrorFor(code kerror.Code, message string) *Error {
 	return &Error{Code: code, Message: message}
 }
 
-// Unsupported is the error for a call that a broker does not know.
+// Unsupported is the error for a call that a broker does not know. Clients recognize it by its text, which must stay.
 func Unsupported(name string) *Error {
 	return Errorf(kerror.UnsupportedVersion,
 		"%.64q is not supported: the broker is not Chronik, or runs an older release; upgrade it", name)
+}
+
+// NeedsChronik is the error for a call to another broker, such as Apache Kafka.
+func NeedsChronik(name string) *Error {
+	return &Error{Code: kerror.UnsupportedVersion, Unknown: true, NotChronik: true,
+		Message: fmt.Sprintf("%q needs Chronik, and this cluster runs another broker", name)}
 }
 
 func tooLarge(size, limit int) *Error {

@@ -44,9 +44,54 @@ func TestSharedCarrier(t *testing.T) {
 	if !errors.Is(err, kerr.InvalidRequest) || !strings.Contains(err.Error(), "the limit is 3") {
 		t.Errorf("too large: %v", err)
 	}
-	_, err = Do(t.Context(), broker(kmsg.Request.ResponseKind), double, 1)
-	if !errors.Is(err, kerr.UnsupportedVersion) || !strings.Contains(err.Error(), "upgrade") {
-		t.Errorf("from a broker that ignores the tag: %v", err)
+}
+
+func TestOnlyChronikIsToldToUpgrade(t *testing.T) {
+	t.Parallel()
+	chronik := func(others broker) broker {
+		return func(req kmsg.Request) kmsg.Response {
+			if e, _ := Open(req); e.Via == Release {
+				return e.Reply([]byte(`"0.2.0"`), nil)
+			}
+			return others(req)
+		}
+	}
+	refuses := chronik(func(req kmsg.Request) kmsg.Response {
+		e, _ := Open(req)
+		return e.Reply(nil, Unsupported(e.Name))
+	})
+	lists := func(keys ...kmsg.Key) broker {
+		return func(req kmsg.Request) kmsg.Response {
+			resp := req.ResponseKind()
+			if r, ok := resp.(*kmsg.ApiVersionsResponse); ok {
+				for _, key := range keys {
+					r.ApiKeys = append(r.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: int16(key)})
+				}
+			}
+			return resp
+		}
+	}
+	kafka, first := lists(kmsg.SASLHandshake, kmsg.StreamsGroupHeartbeat), lists(kmsg.StreamsGroupHeartbeat)
+	const other, older = "needs Chronik", "older release; upgrade it"
+	for name, c := range map[string]struct {
+		to   broker
+		via  *Carrier
+		code error
+		text string
+	}{
+		"Kafka":                   {kafka, Shared, kerr.UnsupportedVersion, other},
+		"Kafka, without a code":   {kafka, Provision, kerr.ClusterAuthorizationFailed, other},
+		"Chronik ignores the tag": {chronik(kafka), Shared, kerr.UnsupportedVersion, older},
+		"the first release":       {first, Shared, kerr.UnsupportedVersion, older},
+		"Chronik lacks the call":  {refuses, Shared, kerr.UnsupportedVersion, older},
+		"Chronik denies the call": {chronik(kafka), ACLControl, kerr.ClusterAuthorizationFailed, "needs ALTER"},
+	} {
+		_, err := Do(t.Context(), c.to, &Call[int, int]{Name: "x", Via: c.via}, 1)
+		e, _ := errors.AsType[*Error](err)
+		if !errors.Is(err, c.code) || !strings.Contains(e.Message, c.text) || strings.Contains(e.Message, "not Chronik, or") ||
+			e.NotChronik != (c.text == other) || e.Unknown != (c.text == other || c.text == older) {
+			t.Errorf("%s: %#v", name, err)
+		}
 	}
 }
 

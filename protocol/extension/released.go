@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -27,6 +28,16 @@ var (
 	GroupWhy = &Carrier{kmsg.ConsumerGroupDescribe, 0x43484b, true, openFixed("group-why"), writeGroups, readGroups}
 	Release  = &Carrier{kmsg.ApiVersions, 0x43484b, true, openFixed("release"), writeText, readText}
 )
+
+// IsChronik reports whether the response of the carrier Release is Chronik's. The first release does not name itself. It has
+// streams groups but no SaslHandshake, which every Kafka lists since 0.10.
+func IsChronik(resp *kmsg.ApiVersionsResponse) bool {
+	lists := func(key kmsg.Key) bool {
+		return slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == int16(key) })
+	}
+	_, named := protocol.Tag(&resp.UnknownTags, Release.Tag)
+	return named || (lists(kmsg.StreamsGroupHeartbeat) && !lists(kmsg.SASLHandshake))
+}
 
 // prepare fills in the Kafka fields of a carrier. A null list of topics would ask for all of them.
 func prepare(req kmsg.Request, body []byte) error {
@@ -148,13 +159,13 @@ func readInBand(denial string) func(uint32, kmsg.Response) ([]byte, *Error) {
 		}
 		switch body, ok := protocol.Tag(tagsOf(reflect.ValueOf(resp)), tag); {
 		case !ok:
-			return nil, &Error{kerror.ClusterAuthorizationFailed, denial, true}
+			return nil, &Error{Code: kerror.ClusterAuthorizationFailed, Message: denial, inferred: true}
 		case json.Unmarshal(body, &head) != nil || head.Error == "":
 			return body, nil // Call.Response reports a body that does not decode
 		case head.Retriable:
-			return nil, &Error{kerror.RequestTimedOut, head.Error, true}
+			return nil, &Error{Code: kerror.RequestTimedOut, Message: head.Error, inferred: true}
 		}
-		return nil, &Error{kerror.InvalidRequest, head.Error, true}
+		return nil, &Error{Code: kerror.InvalidRequest, Message: head.Error, inferred: true}
 	}
 }
 

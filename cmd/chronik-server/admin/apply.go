@@ -110,7 +110,7 @@ func (svc *ClusterService) RunsChronik(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("cannot tell whether the cluster runs Chronik: %w", err)
 	}
-	return v.Release != nil, nil
+	return v.Chronik, nil
 }
 
 // Hidden returns the sorted names of the topics that a listing has omitted because the user may not describe them.

@@ -53,7 +53,7 @@ func callLink[Req, Resp any](ctx context.Context, c *Client, call *extension.Cal
 	})
 	switch refusal, _ := errors.AsType[*extension.Error](err); {
 	case refusal == nil:
-	case *refusal == *extension.Unsupported(call.Name):
+	case refusal.Unknown:
 		err = fail(ErrNoLinks, "%v", ErrNoLinks)
 	case errors.Is(err, kerr.InvalidRequest): // all source problems share this code, so show only the message
 		err = fail(err, "%s", refusal.Message)

@@ -110,6 +110,7 @@ func (c *Client) controller(ctx context.Context) (int32, error) {
 
 // NodeVersion is a node's release and feature levels.
 type NodeVersion struct {
+	Chronik bool
 	// Release is nil if the node does not report one.
 	Release              *string
 	Supported, Finalized cluster.FeatureLevel
@@ -123,6 +124,7 @@ func (svc *NodeService) Version(ctx context.Context, node int32) (NodeVersion, e
 	if !answered {
 		return v, err
 	}
+	v.Chronik = extension.IsChronik(resp)
 	if err == nil {
 		v.Release = &release
 	}

@@ -13,6 +13,7 @@ import (
 
 	"chronik/actors/api/admincall"
 	"chronik/protocol/acl"
+	"chronik/protocol/extension"
 	"chronik/protocol/must"
 )
 
@@ -43,6 +44,9 @@ func (svc *OffsetService) recordReset(ctx context.Context, plan *ResetPlan, chan
 		tooLarge = fmt.Errorf("%d offsets are too many to record", len(changes))
 	}
 	_, err := onAnyNode(ctx, svc.client, admincall.RecordReset, req)
+	if refusal, ok := errors.AsType[*extension.Error](err); ok && refusal.NotChronik {
+		return errors.New(ResetsNotRecorded)
+	}
 	return cmp.Or(tooLarge, err)
 }
 

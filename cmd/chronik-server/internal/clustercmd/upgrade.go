@@ -81,6 +81,9 @@ func raiseLevel(r *command.Run, v *admin.View, result *upgradeResult) error {
 			result.Nodes = append(result.Nodes, nodeRelease{ID: n.ID, Address: n.Addr})
 			continue
 		}
+		if !got.Chronik {
+			return errors.New("this command needs Chronik; for Apache Kafka, use kafka-features.sh")
+		}
 		supported[n.ID] = got.Supported
 		level = max(level, got.Finalized)
 		lowest = min(lowest, got.Supported)

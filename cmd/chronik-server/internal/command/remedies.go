@@ -1,28 +1,32 @@
 package command
 
 import (
+	"fmt"
 	"strings"
 
 	"chronik/actors/node/health/remedy"
 )
 
-// clientRemedies add a remedy to errors of the Kafka client, which any command can meet. They match texts, since the client
+// These functions add a remedy to errors of the Kafka client, which any command can meet. They match texts, since the client
 // does not export all of these errors.
-var clientRemedies = []struct{ text, remedy string }{
-	{"broker is too old", "a node runs an older release: upgrade every node, then run " + remedy.Upgrade.With().String()},
-	{"_AUTHORIZATION_FAILED", "log in as a user who may do this; `chronik-server acl why` shows the ACL that you lack"},
-}
 
 // WithRemedy returns the text of an error, and on a second line the remedy if one is known.
 func WithRemedy(err error) string {
 	text := err.Error()
-	if strings.Contains(text, "grant the link's user") { // the source refused the link's user, not the caller
+	atSource := strings.Contains(text, "grant the link's user") // the source refused the link's user, not the caller
+	if atSource || !strings.Contains(text, "_AUTHORIZATION_FAILED") {
 		return text
 	}
-	for _, h := range clientRemedies {
-		if strings.Contains(text, h.text) {
-			return text + "\n" + h.remedy
-		}
+	return text + "\nlog in as a user who may do this; `chronik-server acl why` shows the ACL that you lack"
+}
+
+// adviseUpgrade adds a remedy if the broker lacks a Kafka API, and is Chronik.
+func adviseUpgrade(err error, runsChronik func() (bool, error)) error {
+	if err == nil || !strings.Contains(err.Error(), "broker is too old") {
+		return err
 	}
-	return text
+	if chronik, _ := runsChronik(); !chronik {
+		return err
+	}
+	return fmt.Errorf("%w\na node runs an older release: upgrade every node, then run %s", err, remedy.Upgrade.With())
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -18,6 +19,15 @@ func TestWithRemedy(t *testing.T) {
 	}
 	if got := WithRemedy(kerr.InvalidTopicException); got != kerr.InvalidTopicException.Error() {
 		t.Errorf("an error without a remedy: %q", got)
+	}
+}
+
+func TestOnlyChronikIsToldToUpgrade(t *testing.T) {
+	for _, chronik := range []bool{true, false} {
+		err := adviseUpgrade(errors.New("broker is too old"), func() (bool, error) { return chronik, nil })
+		if got := WithRemedy(err); strings.Contains(got, "cluster upgrade") != chronik {
+			t.Errorf("Chronik %v: %q", chronik, got)
+		}
 	}
 }
 

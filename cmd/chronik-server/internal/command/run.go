@@ -110,6 +110,9 @@ func (c *Command) run(line *cli.Context, action func(*Run) error) error {
 		r.WatchAddresses(client)
 	}
 	err = r.explainAddresses(action(r))
+	if !c.HTTP {
+		err = adviseUpgrade(err, func() (bool, error) { return Query(r, r.Client.Cluster.RunsChronik) })
+	}
 	r.Progress.Clear()
 	_, closed := errors.AsType[*kgo.ErrFirstReadEOF](err)
 	switch interrupted := err != nil && ctx.Err() != nil && !errors.Is(err, ErrInterrupted); {

@@ -78,7 +78,13 @@ func TestCLIAgainstKafka(t *testing.T) {
 		"transaction.state.log.num.partitions=2", "share.coordinator.state.topic.num.partitions=2",
 		"transaction.partition.verification.enable=false")
 	t.Run("portable", func(t *testing.T) { portableCommands(t, []string{k.Addr}) })
-	cliHangingTransaction(e2e.CommandLine{T: t, Addrs: []string{k.Addr}})
+	c := e2e.CommandLine{T: t, Addrs: []string{k.Addr}}
+	cliHangingTransaction(c)
+	c.Run("topic create unrecorded")
+	c.Warns("the cluster does not record resets", "group reset unrecorded --topic unrecorded --to-end --yes")
+	for _, line := range []string{"group reset unrecorded --undo", "group why unrecorded", "topic list --deleted", "cluster upgrade"} {
+		c.Fails(1, "needs Chronik", line)
+	}
 }
 
 func cliTopics(c e2e.CommandLine) {
