@@ -37,6 +37,8 @@ func TestEndToEndFilesAreTagged(t *testing.T) {
 func TestQuickSuiteHasNoLargeLibraries(t *testing.T) {
 	t.Parallel()
 	small := regexp.MustCompile(`/(hdrhistogram-go|porcupine|datadriven|go-difflib|keystore-go|pkcs8|go-pkcs12|jsonschema|x/text|x/time)(/|$)`)
+	// Large, but the simulation needs a reader of Parquet that is not ours.
+	parquet := regexp.MustCompile(`/(parquet-go|brotli|go-geom)(/|$)`)
 	libraries := func(args ...string) []string {
 		const format = `{{with .Module}}{{if not .Main}}{{$.ImportPath}}{{end}}{{end}}`
 		list := exec.Command("go", append([]string{"list", "-tags=", "-deps", "-f", format}, args...)...)
@@ -49,7 +51,7 @@ func TestQuickSuiteHasNoLargeLibraries(t *testing.T) {
 	}
 	server := libraries("./cmd/chronik-server")
 	for _, p := range libraries("-test", "./...") {
-		if !slices.Contains(server, p) && !small.MatchString(p) {
+		if !slices.Contains(server, p) && !small.MatchString(p) && !parquet.MatchString(p) {
 			t.Errorf("the server does not need %s; import it only in files with //go:build e2e, or list it as small", p)
 		}
 	}

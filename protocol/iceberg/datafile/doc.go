@@ -11,7 +11,7 @@
 // Scan reads the keys or positions of a file by ranges, and Filter is Merge with only some rows.
 //
 // Only the structures and encodings of parquet-go are used. Its writer cannot roll back a partial row, and allocates
-// too much for each column. Tests read files with package datafiletest, and compare that with its reader.
+// too much for each column. Package datafiletest reads files with its reader.
 //
 // Invariants:
 //

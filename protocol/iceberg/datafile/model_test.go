@@ -11,7 +11,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/parquet-go/parquet-go/format"
+	"github.com/parquet-go/parquet-go"
 
 	"chronik/protocol/iceberg"
 	"chronik/protocol/iceberg/datafile/datafiletest"
@@ -249,45 +249,43 @@ func (l leaf) entries(o object, rep, def, lists int) (all []entry) {
 	}
 }
 
-func modelOf(v datafiletest.Value) any { return plainModel(v.Type, v.Data) }
-
-func plainModel(typ format.Type, b []byte) any {
-	switch {
-	case b == nil:
-		return nil
-	case typ == format.Boolean && len(b) == 1:
-		return b[0] != 0
-	case typ == format.Int32 && len(b) == 4:
-		return big.NewInt(int64(int32(le.Uint32(b))))
-	case typ == format.Int64 && len(b) == 8:
-		return big.NewInt(int64(le.Uint64(b)))
-	case typ == format.Float && len(b) == 4:
-		return float64(math.Float32frombits(le.Uint32(b)))
-	case typ == format.Double && len(b) == 8:
-		return math.Float64frombits(le.Uint64(b))
-	case typ == format.FixedLenByteArray:
-		return signed(b)
+func modelOf(v parquet.Value) any {
+	switch v.Kind() {
+	case parquet.Boolean:
+		return v.Boolean()
+	case parquet.Int32:
+		return big.NewInt(int64(v.Int32()))
+	case parquet.Int64:
+		return big.NewInt(v.Int64())
+	case parquet.Float:
+		return float64(v.Float())
+	case parquet.Double:
+		return v.Double()
+	case parquet.FixedLenByteArray:
+		return signed(v.ByteArray())
+	case parquet.ByteArray:
+		return string(v.ByteArray())
 	}
-	return string(b) // also a number of the wrong size, which then equals no model
+	return nil
 }
 
 // boundOf reads the specification's binary form.
 func boundOf(kind iceberg.Kind, b []byte) any {
 	switch kind {
 	case iceberg.Boolean:
-		return plainModel(format.Boolean, b)
+		return modelOf(parquet.Boolean.Value(b))
 	case iceberg.Int, iceberg.Date:
-		return plainModel(format.Int32, b)
+		return modelOf(parquet.Int32.Value(b))
 	case iceberg.Float:
-		return plainModel(format.Float, b)
+		return modelOf(parquet.Float.Value(b))
 	case iceberg.Double:
-		return plainModel(format.Double, b)
+		return modelOf(parquet.Double.Value(b))
 	case iceberg.Decimal:
 		return signed(b)
 	case iceberg.String, iceberg.Binary:
 		return string(b)
 	}
-	return plainModel(format.Int64, b)
+	return modelOf(parquet.Int64.Value(b))
 }
 
 func less(a, b any) bool {
@@ -328,14 +326,17 @@ func checkFile(t *testing.T, s iceberg.Schema, f File, want []object) {
 	if len(rows) != len(want) || f.Stats.Rows != int64(len(want)) || f.Stats.Size != int64(len(f.Data)) || len(f.Stats.Columns) != len(leaves) {
 		t.Fatalf("read %d rows of %d; statistics: %+v", len(rows), len(want), f.Stats)
 	}
-	groups := datafiletest.Footer(f.Data).RowGroups
+	file, err := parquet.OpenFile(bytes.NewReader(f.Data), f.Stats.Size)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for i, l := range leaves {
 		path, repeated := l.path()
 		var values []any
 		for n, r := range rows {
 			var got []entry
 			for _, v := range r.Leaves[path] {
-				got = append(got, entry{v.Rep, v.Def, modelOf(v)})
+				got = append(got, entry{v.RepetitionLevel(), v.DefinitionLevel(), modelOf(v)})
 				values = append(values, modelOf(v))
 			}
 			if want := l.entries(want[n], 0, 0, 0); i >= baseLeaves && fmt.Sprint(got) != fmt.Sprint(want) {
@@ -343,14 +344,14 @@ func checkFile(t *testing.T, s iceberg.Schema, f File, want []object) {
 			}
 		}
 		checkStats(t, l[len(l)-1], f.Stats.Columns[i], values, i < 100 && !repeated)
-		for _, g := range groups {
+		for _, g := range file.Metadata().RowGroups {
 			chunk := g.Columns[i].MetaData
 			nulls, stats := int64(0), chunk.Statistics
 			for _, v := range values[:chunk.NumValues] {
 				if v == nil {
 					nulls++
-				} else if stats.MaxValue != nil {
-					lower, upper := plainModel(chunk.Type, stats.MinValue), plainModel(chunk.Type, stats.MaxValue)
+				} else if kind := parquet.Kind(chunk.Type); stats.MaxValue != nil {
+					lower, upper := modelOf(kind.Value(stats.MinValue)), modelOf(kind.Value(stats.MaxValue))
 					if isNaN(v) || less(v, lower) || less(upper, v) {
 						t.Fatalf("%s: Parquet's bounds %v and %v exclude %v", path, lower, upper, v)
 					}
