@@ -50,7 +50,7 @@ var subjects = []subject{
 		job{name: "arm64", script: "GOOS=linux GOARCH=arm64 go build ./..."},
 		job{name: "failpoints", script: "go test -tags failpoints ./actors/netio"},
 		job{name: "portable", script: `
-			go test -tags portable ./wal/... ./actors/walwriter ./actors/segmentio
+			CHRONIK_SUITE=quick,integration go test -tags portable ./wal/... ./actors/walwriter ./actors/segmentio
 			go build -tags portable -o "$BUILT/server" ./cmd/chronik-server
 			CHRONIK_BINARY=$BUILT/server CHRONIK_SUITE=quick,integration ` + e2eTest + `-run 'KillNine$' ./cmd/internal/e2e/durability`})},
 	{name: "go", parts: 1, list: scripts(
