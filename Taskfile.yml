@@ -89,7 +89,7 @@ tasks:
   bench:console:
     desc: the console with 5,000 topics and groups - the time of each page, and its idle cost against --console off (three minutes)
     cmds:
-      - CHRONIK_SUITE=benchmark go test -count=1 -timeout 20m -run TestLargeCluster -v ./cmd/chronik-server/console
+      - CHRONIK_SUITE=benchmark go test -tags e2e -count=1 -timeout 20m -run TestLargeCluster -v ./cmd/chronik-server/console
 
   figures:
     desc: measures what a cluster promises under faults and at rest; writes the table in benchmarks.md, and fails when a goal is missed (half an hour)

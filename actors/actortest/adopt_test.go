@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -7,14 +9,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 )
 
 // TestAdoptAfterRecover: the survivor has 3 of 15 records, or none, and the store all but the last.
 func TestAdoptAfterRecover(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for name, c := range map[string]struct{ factor, lostFrom, lostTo int }{
 		"behind": {3, 0, 0}, "no replica": {1, 0, 0}, "no replica, oldest expired": {1, 0, 5}, "gap": {3, 2, 6},
 	} {

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -7,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
@@ -44,7 +45,6 @@ func putBackMajority(t *testing.T) unequal {
 }
 
 func TestAssentIsAwaitedFromEveryMember(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	u := putBackMajority(t)
 	u.node(u.advised(health.RetentionPaused, "node 3 may have newer metadata", remedy.StartNode)[0]).Start()
 	u.Await("the objection", func() bool { return u.node("1").View().LeaderOutdated.Load() })
@@ -62,7 +62,6 @@ func TestAssentIsAwaitedFromEveryMember(t *testing.T) {
 }
 
 func TestAssentOfADeadNodeIsNotAwaitedForEver(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	u := putBackMajority(t)
 	u.awaitExpiry()
 	u.awaitNo(health.RetentionPaused)
@@ -212,7 +211,6 @@ func TestSettingsStayInDoubtWithoutTheRepairedNode(t *testing.T) {
 
 // The operator recovers a node that is behind, although the other two are healthy.
 func TestAssentOfAMajorityKeepsClientsServed(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	u := newUnequal(t, 3)
 	SetOn(u.c.Nodes, "authorizer.class.name", config.StandardAuthorizer)
 	u.begin(nil)

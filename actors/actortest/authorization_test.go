@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -140,7 +142,6 @@ func revoke(t *testing.T, c *Cluster, topic string, replicas int16, before func(
 // TestRevocationUnderFaults: no node returns a record that was made after its image had a Deny, or later than
 // authorizer.max.staleness.ms after the Deny was acknowledged.
 func TestRevocationUnderFaults(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	read, refused := 0, 0
 	for seed := range uint64(suite.Size(t, 2, 100)) {
 		c := securedCluster(t, seed)
@@ -190,7 +191,6 @@ func TestIsolatedNodeStopsServing(t *testing.T) {
 // TestRandomRequestsAtTheGate: whatever a client asks and whatever its ACLs are, every request is answered. A rule
 // that asks for a permission which it does not declare would close the connection.
 func TestRandomRequestsAtTheGate(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	denied := 0
 	for seed := range uint64(suite.Size(t, 10, 300)) {
 		c := NewCluster(seed, 1)

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -128,7 +130,6 @@ func (p *piloted) nothingMovesFor(d time.Duration) {
 }
 
 func TestAutopilotGrowsAndHeals(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	p := newPiloted(t, "abcabcabc", 3, "")
 	p.grow(9)
 	p.await("replicas and leaders are even", func() bool {
@@ -236,7 +237,6 @@ func TestAutopilotPollsThroughRelay(t *testing.T) {
 }
 
 func TestAutopilotLeavesPinsUntilRedundancyIsLost(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	p := newPiloted(t, "-----", 5, "")
 	explicit := map[int32][]int32{}
 	for i := range int32(10) {

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -52,7 +54,6 @@ func TestLogFallsBehind(t *testing.T) {
 
 // TestSmallBacklog: a node keeps to its limit also if that is reached before any replica has enough for a flush.
 func TestSmallBacklog(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	c, _ := working(t, 1)
 	backlog := &c.Nodes[0].Handle.Node.Backlog
 	backlog.Limit = c.Knobs.FlushBytes // of memory, which is over twice the size of such small batches

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -9,7 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/restorepoint"
@@ -38,7 +39,6 @@ func (b *backedUp) trim(topic string, before int64) {
 }
 
 func TestBackupDropsDeletedRecords(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	const interval, retention, sweep = 2 * time.Second, 5 * time.Second, 1500 * time.Millisecond
 	for name, remove := range map[string]func(*backedUp){
 		"whole piece":    func(b *backedUp) { b.trim("t", 4) },

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -11,7 +13,6 @@ import (
 
 // TestBackupTellsWhyAnUploadFailed: the failure comes between two polls, and the worker then leaves the attempt.
 func TestBackupTellsWhyAnUploadFailed(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	b := newBackedUp(t, 1, nil)
 	b.topic("t", 1, nil)
 	b.write("t", 0, "x")

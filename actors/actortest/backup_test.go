@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -255,7 +257,6 @@ func TestBackupAfterRollback(t *testing.T) {
 
 // TestBackupPinsSegments: retention passes the records between their capture and their upload.
 func TestBackupPinsSegments(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	b := newBackedUp(t, 1, map[string]string{"log.retention.check.interval.ms": "100"})
 	b.topic("t", 1, map[string]string{"retention.ms": "2000"})
 	b.create()
@@ -411,7 +412,6 @@ func TestBackupPinsCompaction(t *testing.T) {
 
 // TestBackupMarker: the marker protects a point's objects for as long as its manifest can appear, and no longer.
 func TestBackupMarker(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	b := newBackedUp(t, 1, nil)
 	b.atRequest("/catalog-", func() { _ = b.store.Delete(context.Background(), b.keys(restorepoint.PendingDir)[0]) })
 	if task, _ := b.follow(b.call(createPoint)); !strings.Contains(task.Error, "its marker was removed") {

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -46,7 +48,6 @@ func (p *piloted) rolesHold() bool {
 }
 
 func TestDedicatedControllersStartInAnyOrder(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for seed := range uint64(8) {
 		p, _, _ := newDedicated(t, seed, 1+2*int(seed%2), 2)
 		p.leader().ask(t, message.CmdCreateTopics, message.CreateTopics{Topics: []message.CreateTopic{
@@ -59,7 +60,6 @@ func TestDedicatedControllersStartInAnyOrder(t *testing.T) {
 }
 
 func TestDedicatedRolesOutlastFailures(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	p, controllers, brokers := newDedicated(t, 1, 3, 3)
 	for _, n := range []*Node{controllers[0], brokers[0]} {
 		id := kafka.NodeID(n.ID)

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -77,7 +79,6 @@ func TestRestartKeepsLeadersSpread(t *testing.T) {
 // TestReplacedNodeCostsFewCommands: the partitions of a node that has lost its disk do not each take an entry
 // of the metadata log.
 func TestReplacedNodeCostsFewCommands(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	const each = 30
 	c := crowded(t, each)
 	v, lost := c.Nodes[0].View(), c.Nodes[2]

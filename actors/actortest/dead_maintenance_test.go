@@ -1,9 +1,10 @@
+//go:build e2e
+
 package actortest
 
 import (
 	"testing"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/autopilot/availability"
 	"chronik/actors/message"
 	"chronik/actors/node/health/remedy"
@@ -12,7 +13,6 @@ import (
 
 // Maintenance resets the Dead flag of a node that was replaced. The next death must not count as a mass outage.
 func TestDeathAfterMaintenanceOfDeadNode(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	p := newPiloted(t, "-----", 5, "heal")
 	p.Nodes[4].Leave()
 	p.await("node 5 is replaced", p.healed)

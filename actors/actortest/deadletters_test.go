@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -167,7 +169,6 @@ func TestDeadLettersSkipSchemaValidation(t *testing.T) {
 
 // TestDeadLettersWaitForTheirTopic: a topic that may not take letters gets none, and none is lost meanwhile.
 func TestDeadLettersWaitForTheirTopic(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	s := newLetterScene(t, map[string]string{"remote.storage.enable": "true", "local.retention.ms": "1000"}, nil)
 	s.write("t", 0, "tiered")
 	s.consume(0, rejects)

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -130,7 +132,6 @@ func (r *lossClients) deleteAllRecords() {
 
 // The same, with a topic that only node 1 still knows.
 func TestDivergedReplicaKeepsItsTopics(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	t.Run("by its history", divergeWithTopic)
 	// Below feature level 5, a snapshot has no history.
 	t.Run("by its partitions", func(t *testing.T) { atLevel4(func() { divergeWithTopic(t) }) })

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -7,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
@@ -90,7 +91,6 @@ func TestFenceRollback(t *testing.T) {
 
 // TestFenceCopy: the original keeps the prefix, even if the copy is so fresh that it gets its claim in.
 func TestFenceCopy(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, c := range []struct {
 		nodes int
 		age   time.Duration
@@ -170,7 +170,6 @@ func TestFenceTakeOver(t *testing.T) {
 
 // TestFenceSurvivesFaults: no crash and no late request makes a cluster take itself for a copy.
 func TestFenceSurvivesFaults(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	w := newTieredCluster(t, 3)
 	w.c.Objects.FaultRate = 0.3
 	w.c.Objects.Before = func(n *Node, _ string, op objectstore.Operation, key string) error {

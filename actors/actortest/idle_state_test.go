@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -101,7 +103,6 @@ func TestIdleStateGivesWayOnlyIfAllowed(t *testing.T) {
 }
 
 func TestOffsetsOfAQuietTopicSurviveARedeployment(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for kind, heartbeat := range map[string]func(u unequal, n *Node, epoch int32) (int32, int16){
 		"consumer": func(u unequal, n *Node, epoch int32) (int32, int16) {
 			r := answerOf[*kmsg.ConsumerGroupHeartbeatResponse](u, n, &kmsg.ConsumerGroupHeartbeatRequest{Version: 1, Group: "x",

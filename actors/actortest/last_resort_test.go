@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -220,7 +222,6 @@ func (w *lossClients) verify(lossless bool) {
 // TestUncleanElectionAfterCorruption: two of three replicas cannot start, though their nodes run. The third one
 // takes over with all its records, and the other two are replaced.
 func TestUncleanElectionAfterCorruption(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	w, f := startLoss(t, 3, 3)
 	w.moving = false
 	w.Await("segments", func() bool { return len(w.acks) > 600 })

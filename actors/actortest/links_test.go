@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -10,7 +12,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/node/health"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -235,7 +236,6 @@ func TestHandsOverBeforeACLsExpire(t *testing.T) {
 }
 
 func TestSlowLeaderHandsOver(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	disk := func(n *Node) { n.SlowSyncs(500 * time.Millisecond) }
 	for name, tc := range map[string]struct {
 		slow  func(*Node)

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -11,7 +13,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
@@ -131,7 +132,6 @@ func (w *tieredCluster) restoredCopy() *tieredCluster {
 }
 
 func TestPointOutlivesTheSourceOfItsCluster(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	source, want := withHistory(t, 1, tier.Fanout*tier.Fanout+historySegments)
 	if len(source.tieredKeys(2)) == 0 {
 		t.Fatal("there is no page of pages")

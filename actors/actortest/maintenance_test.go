@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -6,14 +8,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
 
 func TestMaintenanceOutlastsFaults(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	s := newLinkScene(t, 3, nil, 1, 2, 3)
 	set := func(on bool) {
 		s.node(2).ask(t, message.CmdSetNodeState, message.SetNodeState{Nodes: []kafka.NodeID{1}, Maintenance: &on})

@@ -1,17 +1,16 @@
+//go:build e2e
+
 package actortest
 
 import (
 	"fmt"
 	"testing"
-
-	"chronik/actors/actortest/suite"
 )
 
 // TestManifestRotsBeforeStart: a node is down while the manifest of a partition on its disk becomes unreadable,
 // and with it everything that its replica had moved to segments. When the node is back, a new replica takes the
 // place of the old one and copies the partition from the others.
 func TestManifestRotsBeforeStart(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	c := founded(t, 3, 0)
 	var w *Workload
 	c.NewClient("admin").CreateTopic("t", 1, 3, func() { w = NewWorkload(c, "t", 1, 2); w.KeepThree() })

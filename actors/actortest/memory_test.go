@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -159,7 +161,6 @@ func TestMemoryWithoutQuorum(t *testing.T) {
 
 // No stored commit index covers a sole voter's last write.
 func TestMemoryOfLastWrites(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	f := newFlood(t, 1, -1, &fakeHeap{})
 	n := f.Nodes[0]
 	n.Crash()

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -9,7 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
@@ -135,7 +136,6 @@ func (o *outdating) mustBeWhole() {
 }
 
 func TestOutdatedControllersChangeNothing(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for seed, x := range []struct{ voters, restarts int }{{1, 0}, {1, 2}, {3, 0}} {
 		t.Run(fmt.Sprint(x), func(t *testing.T) {
 			o := newOutdating(t, uint64(seed), x.voters)
@@ -160,7 +160,6 @@ func TestOutdatedControllersChangeNothing(t *testing.T) {
 
 // The outdated controller goes on while the brokers are down, in the same term and with a longer log.
 func TestOutdatedControllerWithOtherHistory(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, snapshots := range []string{"none", "brokers", "controller"} {
 		t.Run(snapshots, func(t *testing.T) {
 			o := newOutdating(t, 1, 1)
@@ -256,7 +255,6 @@ func TestOutdatedSideHasChangesToo(t *testing.T) {
 func atLevel4(run func()) { AtLevel(cluster.Level4, run) }
 
 func TestOutdatedBrokerIsRecoveredFirstBelowLevel5(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, snapshot := range []bool{false, true} {
 		var o *outdating
 		atLevel4(func() { o = newOutdating(t, 2, 1) })

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -274,7 +276,6 @@ func comparePipelined(t *testing.T, seed uint64, requests func(*requestSource) [
 
 // TestRandomPipelines sends every API in random order, among many requests that write and read offsets.
 func TestRandomPipelines(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	frequent := []kmsg.Key{
 		kmsg.Produce, kmsg.Produce, kmsg.Produce, kmsg.ListOffsets, kmsg.Fetch, kmsg.OffsetCommit, kmsg.OffsetFetch,
 	}

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -7,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
@@ -121,7 +122,6 @@ func (w *lossClients) loseRegistryQuorum() (survivor *Node) {
 }
 
 func TestRegistrySkipsLostIDs(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	t.Run("unclean election", func(t *testing.T) {
 		w := startRegistry(t, 5)
 		n := w.loseRegistryQuorum()
@@ -186,7 +186,6 @@ func TestRegistrySkipsLostIDs(t *testing.T) {
 }
 
 func TestRegistryIsCapturedAfterTheData(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	w := startRegistry(t, 3)
 	work := &Workload{c: w.c}
 	r := NewRegistrar(work, 0)

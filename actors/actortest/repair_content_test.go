@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -271,7 +273,6 @@ func TestRepairAdoptsNothingWithoutLoss(t *testing.T) {
 }
 
 func TestRepairKeepsKeysDeleted(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, tombstoneLost := range []bool{false, true} {
 		r := newRepairScript(t, true, map[string]string{"cleanup.policy": "compact", "segment.ms": "300",
 			"segment.bytes": "1048576", "delete.retention.ms": "100", "min.cleanable.dirty.ratio": "0"})

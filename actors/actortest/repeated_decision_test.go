@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -12,7 +14,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/group"
 	"chronik/actors/offline/repair"
@@ -162,7 +163,6 @@ func (p *sameEpoch) expect(committed bool) {
 
 // Node 1 survives with a decision as the producer's last record. Its markers are missing, or the next transaction is open.
 func TestRepeatedDecisionEndsOnlyItsTransaction(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, c := range []struct{ recovers, commit, goesOn bool }{
 		{commit: true, goesOn: true}, {goesOn: true}, {commit: true}, {},
 		{recovers: true, commit: true, goesOn: true}, {recovers: true, commit: true},

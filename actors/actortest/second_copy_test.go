@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -9,14 +11,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/node/health"
 	"chronik/wal"
 )
 
 // A node is moved with two copies, the second of which deletes nothing.
 func TestSecondCopyOfADataDirectory(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, nodes := range []int{1, 3} {
 		w, _ := withHistory(t, nodes, 10)
 		w.CreateTiered("deleted", nodes)

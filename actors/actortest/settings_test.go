@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -9,7 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
@@ -119,7 +120,6 @@ func (u unequal) node(id string) *Node {
 }
 
 func TestSettingsChangeWithTheLastNode(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	u := newUnequal(t, 4)
 	nodes := u.c.Nodes
 	SetOn(nodes, retentionHours, "-1")
@@ -177,7 +177,6 @@ func (u unequal) confirm(n *Node, subject string) {
 }
 
 func TestSettingsOutlastTheirNodes(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for how, decide := range map[string]func(u unequal, n *Node, name string){
 		"confirm": unequal.confirm,
 		"file": func(u unequal, n *Node, name string) {
@@ -206,7 +205,6 @@ func TestSettingsOutlastTheirNodes(t *testing.T) {
 }
 
 func TestSettingsOutlastRemovalAndDiskLoss(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for name, lose := range map[string]func(unequal, *Node){
 		"removal": func(u unequal, n *Node) {
 			n.Crash()
@@ -322,7 +320,6 @@ func TestOnlyALossyStepEndsThePauseAfterARepair(t *testing.T) {
 }
 
 func TestSettingsInDoubtAfterRepair(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	u := newUnequal(t, 3)
 	for name, value := range map[string]string{"offsets.retention.minutes": "1", "transactional.id.expiration.ms": "5000",
 		"offsets.retention.check.interval.ms": "1000", "backup.interval.ms": "20000", "backup.retention.ms": "1"} {
@@ -387,7 +384,6 @@ func TestSettingsThatDeferCompactionRequireKeys(t *testing.T) {
 
 // A broker has missed the same change as its controller. It may also have missed a revocation.
 func TestSettingsOfAnOutdatedLeaderExpireNothing(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, acls := range []bool{false, true} {
 		o := newOutdating(t, 1, 1)
 		behind := o.brokers[0]

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -46,7 +48,7 @@ func TestSimulation(t *testing.T) {
 	}
 	var sum Figures
 	began, first := time.Now(), suite.Seed(t)
-	seeds := suite.Seeds(t, 1, 200, func(t *testing.T, seed uint64) {
+	seeds := suite.Seeds(t, 3, 200, func(t *testing.T, seed uint64) {
 		twice := (seed-first)%20 == 0
 		x, hash := simulate(t, seed, !twice, tell)
 		if twice {

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -6,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
 	"chronik/actors/transaction"
@@ -16,7 +17,6 @@ import (
 
 // TestSkewedClockExpiresNothing writes under the earlier clock, and then lets the node with the later one lead.
 func TestSkewedClockExpiresNothing(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for text, skew := range map[string]time.Duration{"720h0m0s ahead of": aMonth, "720h0m0s behind": -aMonth} {
 		t.Run(text, func(t *testing.T) {
 			u := newUnequal(t, 3)

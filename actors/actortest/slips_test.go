@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -49,7 +51,6 @@ func TestBootstrapOnEveryNode(t *testing.T) {
 // TestAllAddressesChange restarts a cluster that grew by --join on other IP addresses. Only names lead to the nodes:
 // those that they advertise to clients, or the one in --join.
 func TestAllAddressesChange(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, by := range []string{"advertised", "join"} {
 		for _, shift := range []int{1, 10} { // by 1, nodes get each other's addresses
 			t.Run(fmt.Sprint(by, shift), func(t *testing.T) {

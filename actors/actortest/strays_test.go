@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -106,7 +108,6 @@ func TestStraysAreKept(t *testing.T) {
 
 // Strays that run keep their leaders, so no election tells the brokers without a replica who leads after an adoption.
 func TestAllBrokersKnowTheLeadersOfStrays(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, x := range []struct{ electedBefore, discard bool }{{false, false}, {true, false}, {true, true}} {
 		t.Run(fmt.Sprintf("%+v", x), func(t *testing.T) {
 			o := &outdating{}

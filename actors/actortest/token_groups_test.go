@@ -1,9 +1,10 @@
+//go:build e2e
+
 package actortest
 
 import (
 	"testing"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
@@ -12,7 +13,6 @@ import (
 )
 
 func TestLostGroupsClaimIsReported(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	u := newUnequal(t, 3)
 	nodes := u.c.Nodes
 	SetOn(nodes, config.KeyGroupsClaim, "groups")

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -7,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/metadata"
@@ -147,7 +148,6 @@ func TestSettingsOfADeadDefaultOutlastTheRaise(t *testing.T) {
 }
 
 func TestSettingsOfAJoiningNodeFollowARollingRemoval(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	u := newUnequal(t, 4)
 	founders := u.c.Nodes[:3]
 	SetOn(founders, retentionHours, "-1")
@@ -178,7 +178,6 @@ func replaceFounders(t *testing.T, level cluster.FeatureLevel) (u unequal, succe
 }
 
 func TestExpiryOutlastsTheFounders(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	u, successors := replaceFounders(t, cluster.Level4)
 	u.raise(successors[0])
 	u.expectExpiry(Epoch.Add(-aMonth))
@@ -186,7 +185,6 @@ func TestExpiryOutlastsTheFounders(t *testing.T) {
 
 // The voters may have been put back from copies in which a node was dead that has returned since.
 func TestAssentOfDeadNodesIsAwaitedBriefly(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	u, successors := replaceFounders(t, cluster.MaxLevel)
 	SetOn(successors, "autopilot.dead.node.timeout.ms", "3600000")
 	u.restart(successors...)
@@ -201,7 +199,6 @@ func TestAssentOfDeadNodesIsAwaitedBriefly(t *testing.T) {
 }
 
 func TestSettingsOfDeadNodesFollowOnceConfirmed(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	u, successors := replaceFounders(t, cluster.MaxLevel)
 	roll := func(hours string) {
 		SetOn(successors, retentionHours, hours)
@@ -217,7 +214,6 @@ func TestSettingsOfDeadNodesFollowOnceConfirmed(t *testing.T) {
 }
 
 func TestSkewedClockAmongTheLastNodes(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	u, successors := replaceFounders(t, cluster.MaxLevel)
 	u.Send("t", Epoch.Add(u.c.Now))
 	odd := successors[0]
@@ -231,7 +227,6 @@ func TestSkewedClockAmongTheLastNodes(t *testing.T) {
 
 // Two nodes of five have the metadata quorum, the partition's majority and the same wrong clock.
 func TestSkewedClocksOfAMinority(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	u := newUnequal(t, 5)
 	u.c.UseAutopilot(10 * time.Second)
 	u.found(3, cluster.MaxLevel)

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package actortest
 
 import (
@@ -8,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/node/health"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
@@ -89,7 +90,6 @@ func TestValidationKeepsOrder(t *testing.T) {
 }
 
 func TestValidationAcknowledgesRetries(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	s := startValidation(t, 1, "enforce")
 	s.expect("0", s.sequenced(0, s.valid))
 	_, _ = s.AskRegistry(s.node, "DELETE", "/subjects/"+validatedTopic+"-value", "")

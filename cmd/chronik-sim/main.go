@@ -82,7 +82,7 @@ func act(c *cli.Context) error {
 // a test.
 func build(ctx context.Context, dir string) (string, error) {
 	bin := filepath.Join(dir, "simulation")
-	out, err := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-o", bin, "chronik/actors/actortest").CombinedOutput()
+	out, err := exec.CommandContext(ctx, "go", "test", "-c", "-tags=e2e", "-vet=off", "-o", bin, "chronik/actors/actortest").CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("building the simulation (run this inside a checkout, with Go installed): %w\n%s", err, out)
 	}

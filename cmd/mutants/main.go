@@ -178,7 +178,7 @@ func try(ctx context.Context, m mutant) (killer string, err error) {
 	if err != nil {
 		return "", err
 	}
-	// GOFLAGS also reaches the go build of tests that run the server. With CHRONIK_CI, a missing tool would pass for
+	// GOFLAGS also reaches the go build of tests that run the server. With CHRONIK_CI, a missing tool would count as
 	// finding the bug.
 	env := append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+overlay, "CHRONIK_BUILD_DIR="+dir,
 		"CHRONIK_BINARY=", "CHRONIK_CI=", "CHRONIK_SEED=")
@@ -196,7 +196,7 @@ func try(ctx context.Context, m mutant) (killer string, err error) {
 		if strings.HasPrefix(args, count) {
 			count, words = words[0], words[1:]
 		}
-		// With -short, no test fails on a measured time or a new seed, which would pass for finding the bug.
+		// With -short, no test fails on a measured time or a new seed, which would count as finding the bug.
 		cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-tags=e2e", "-vet=off", "-failfast", "-short"}, words...)...)
 		cmd.Env = append(env, count, suite.Variable+"=quick,integration,extended")
 		out, err := cmd.CombinedOutput()

@@ -20,7 +20,6 @@ type subject struct {
 const (
 	e2eTest = "go test -tags e2e -count=1 -timeout 1h -p 1 "
 	race    = "-race -gcflags='all=-l -dwarf=false'" // as in .ci/run
-
 )
 
 // toolchains are the two newest releases of Go. One is in use, and the part "go" checks the other.
@@ -50,7 +49,7 @@ var subjects = []subject{
 		job{name: "arm64", script: "GOOS=linux GOARCH=arm64 go build ./..."},
 		job{name: "failpoints", script: "go test -tags failpoints ./actors/netio"},
 		job{name: "portable", script: `
-			CHRONIK_SUITE=quick,integration go test -tags portable ./wal/... ./actors/walwriter ./actors/segmentio
+			CHRONIK_SUITE=quick,integration go test -tags e2e,portable ./wal/... ./actors/walwriter ./actors/segmentio
 			go build -tags portable -o "$BUILT/server" ./cmd/chronik-server
 			CHRONIK_BINARY=$BUILT/server CHRONIK_SUITE=quick,integration ` + e2eTest + `-run 'KillNine$' ./cmd/internal/e2e/durability`})},
 	{name: "go", parts: 1, list: scripts(

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -7,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/link/checklist"
@@ -62,7 +63,6 @@ func (s *site) switchover() admincall.LinkPromoteRequest {
 }
 
 func TestMissingRightsStopAPromotion(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	a, b := newSites(t, 1, withACLs)
 	a.commitOffset(1)
 	a.addACL(acl.Allow, "ANONYMOUS", acl.Read, acl.Topic, "t")

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -221,7 +223,6 @@ func TestDrillLeavesThePrimaryWithALinkBackAlone(t *testing.T) {
 }
 
 func TestFailBackAfterATopicWasRecreated(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, fencedFirst := range []bool{false, true} {
 		t.Run(fmt.Sprint("fenced first: ", fencedFirst), func(t *testing.T) {
 			a, b := newSites(t, 1)

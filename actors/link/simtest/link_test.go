@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -10,7 +12,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -168,7 +169,6 @@ func TestSourceTurnsCompactionOff(t *testing.T) {
 }
 
 func TestOneRoundFollowsEveryCleanupPolicy(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	a, b := newSites(t, 1)
 	var batch message.CreateTopics
 	for i := range 200 {

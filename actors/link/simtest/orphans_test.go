@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -45,7 +47,6 @@ func (s *site) protect(topic string) {
 }
 
 func TestOrphanBlocksNothing(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	a, b := newDoomedTopic(t)
 	a.deleteTopic("gone")
 	b.wantOrphan("gone")
@@ -151,7 +152,6 @@ func TestPruneAfter(t *testing.T) {
 }
 
 func TestOrphanKeepsAReusedName(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, how := range []string{"at once", "later", "without ids"} {
 		a, b := newDoomedTopic(t)
 		b.pruneAfter(20 * time.Second)
@@ -276,7 +276,6 @@ func TestFailoverWithoutAFenceKeepsOrphans(t *testing.T) {
 }
 
 func TestPromotedOrphanSwitchesOver(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, drill := range []bool{false, true} {
 		a, b := newDoomedTopic(t)
 		if drill {

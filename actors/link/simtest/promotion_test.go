@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -7,7 +9,6 @@ import (
 	"time"
 
 	"chronik/actors/actortest"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -56,7 +57,6 @@ func TestPromotionReportsProducers(t *testing.T) {
 }
 
 func TestDrainNoticesNewPartitionsAndTopics(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	a, b := newSites(t, 1)
 	b.linkAsKafka()
 	b.promote(admincall.LinkPromoteRequest{})
@@ -72,7 +72,6 @@ func TestDrainNoticesNewPartitionsAndTopics(t *testing.T) {
 }
 
 func TestPauseOfForwardedWrites(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, fence := range []bool{false, true} {
 		a, b := newSites(t, 3, withACLs)
 		a.SetDistance(b.Cluster, 40*time.Millisecond)
@@ -132,7 +131,6 @@ func TestFenceNeedsAnAuthorizer(t *testing.T) {
 }
 
 func TestSwitchoverAndBack(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	a, b := newSites(t, 3, func(c *actortest.Cluster) { c.Dedicate(1) })
 	b.link()
 	wantRefusal(b, admincall.LinkPromote, admincall.LinkPromoteRequest{Name: "l", Switchover: true}, "--reverse")
@@ -160,7 +158,6 @@ func TestSwitchoverAndBack(t *testing.T) {
 }
 
 func TestInterruptedSwitchoverReleasesTheFence(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	a, b := newSites(t, 1)
 	b.link()
 	b.promote(admincall.LinkPromoteRequest{Switchover: true, Reverse: new(b.address()), QuietMs: 2000})
@@ -196,7 +193,6 @@ func TestLateRequestsLeaveTheFenceAlone(t *testing.T) {
 }
 
 func TestFailoverAndRejoin(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, noFence := range []bool{false, true} {
 		a, b := newSites(t, 1)
 		a.createTopic("u", nil)

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -6,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/node/health"
 	"chronik/protocol/acl"
@@ -118,7 +119,6 @@ func TestFirstLinkIgnoresEarlierRevocations(t *testing.T) {
 }
 
 func TestDrillOfALaterStageKeepsRevocations(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	a, b := newStandbyWithUser(t)
 	b.wantPromoted(admincall.LinkPromoteRequest{})
 	b.setRights("bob", false)
@@ -229,7 +229,6 @@ func TestPasswordOfADrillStopsAPromotion(t *testing.T) {
 }
 
 func TestSecondStandbyFollowsTheRevocationsOfTheNewPrimary(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	t.Run("mirroring", func(t *testing.T) { relinkSecondStandby(t, func(*site) {}) })
 	t.Run("promoted", func(t *testing.T) {
 		relinkSecondStandby(t, func(c *site) { c.wantPromoted(admincall.LinkPromoteRequest{}) })
@@ -255,7 +254,6 @@ func relinkSecondStandby(t *testing.T, prepare func(*site)) {
 }
 
 func TestSecondStandbyWithItsOwnTopicOnlyReportsRevocations(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	a, b := newStandbyWithUser(t)
 	c := b.newStandbyOf(a)
 	c.await("the user", func() bool { return c.rights("bob") == allRights })
@@ -303,7 +301,6 @@ func (s *site) relinkTo(source *site) {
 }
 
 func TestRevokedGrantOfBothClustersStopsALaterPromotion(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	a, b, _ := newStandby(t)
 	b.wantPromoted(admincall.LinkPromoteRequest{})
 	b.unlink()

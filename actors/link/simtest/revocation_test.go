@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -6,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -44,7 +45,6 @@ func newStandby(t *testing.T) (a, b *site, grant acl.ACL) {
 }
 
 func TestNewLinkOnTheNewPrimaryKeepsRevocations(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	switchOver := func(b *site) { b.wantPromoted(b.switchover()) }
 	for name, steps := range map[string][]func(*site){
 		"switchover":              {switchOver, (*site).unlink},
@@ -80,7 +80,6 @@ func TestNewLinkOnTheNewPrimaryKeepsRevocations(t *testing.T) {
 }
 
 func TestNewLinkForMoreTopicsKeepsRevocations(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, pattern := range []string{"t|u", "u"} {
 		a, b, _ := newStandby(t)
 		grant := a.addACL(acl.Allow, "eve", acl.Read, acl.Topic, acl.Wildcard)
@@ -155,7 +154,6 @@ func TestDenyPrecedesItsMirror(t *testing.T) {
 }
 
 func TestRevokedGrantOfADivergedTopicIsReported(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for name, revoke := range map[string]func(*site){
 		"deleted": func(b *site) { b.removeACLs("eve") },
 		"denied":  func(b *site) { b.addACL(acl.Deny, "eve", acl.Read, acl.Topic, "t") },
@@ -295,7 +293,6 @@ func TestOldPrimaryRevokesBeforeNewMirrors(t *testing.T) {
 }
 
 func TestDroppedMemberBlocksOnlyWithAccessToAMirror(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	a, b := newStandbyWithMember(t)
 	b.wantPromoted(admincall.LinkPromoteRequest{})
 	b.unlink()
@@ -327,7 +324,6 @@ func TestDemotionActivatesTheLinkOfAnEarlierSwitchover(t *testing.T) {
 }
 
 func TestRevocationsOutlastThePromotedTopic(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	deleteTopic := func(s *site) { s.deleteTopic("t") }
 	for i, steps := range [][]func(*site){{deleteTopic, (*site).unlink}, {(*site).unlink, deleteTopic}} {
 		a, b := newStandbyWithMember(t)
@@ -386,7 +382,6 @@ func TestLinksInBothDirectionsRestoreNoRights(t *testing.T) {
 }
 
 func TestUnfencedPromotionRestoresNoRightsOnThePrimary(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, unlinked := range []bool{false, true} {
 		a, b, _ := newStandby(t)
 		b.wantPromoted(b.switchover())

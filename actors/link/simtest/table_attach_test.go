@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -10,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/protocol/batch"
@@ -51,7 +52,6 @@ func TestTableFollowsANewMirror(t *testing.T) {
 
 // The metadata list only 100 aborted transactions, and the oldest has the highest producer id.
 func TestTableGetsTransactionsThatADrillAborted(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, count := range []int{1, 101} {
 		t.Run(fmt.Sprint(count), func(t *testing.T) {
 			a, b := newMirrorSites(t, 1)

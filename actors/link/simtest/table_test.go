@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/node/health"
@@ -23,7 +24,6 @@ import (
 
 // TestTableOfMirror: a link copies schemas only every few seconds, so records arrive before theirs.
 func TestTableOfMirror(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			a, b := newMirrorSites(t, nodes)

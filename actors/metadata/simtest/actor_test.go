@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -168,7 +170,6 @@ func TestCommandsOfABurst(t *testing.T) {
 
 // TestAnswersComeAfterTheImage: a node replies only after it has applied what the reply is about.
 func TestAnswersComeAfterTheImage(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for seed := uint64(1); seed <= 10; seed++ {
 		b := newBench(t, rig.Options{Nodes: 3, Seed: seed})
 		l := b.leader()
@@ -275,7 +276,6 @@ func TestRestarts(t *testing.T) {
 
 // TestFarBehind: a node that was offline for longer than the log reaches back gets a snapshot.
 func TestFarBehind(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	b := newBench(t, rig.Options{Nodes: 3, SnapshotEvery: 5})
 	b.create(b.Machines[0], "first")
 	b.RunFor(time.Second)

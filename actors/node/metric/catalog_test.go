@@ -39,7 +39,7 @@ func TestCatalogFollowsConventions(t *testing.T) {
 // TestCatalogMatchesSource checks that the broker's source names exactly the declared metrics, and builds no
 // labels by itself.
 func TestCatalogMatchesSource(t *testing.T) {
-	literal := regexp.MustCompile("[\"`]((?:chronik_|kafka_(?:broker|topic_|consumergroup_))[a-z0-9_]*)([\"`{])")
+	literal := regexp.MustCompile("[\"`]((?:chronik_[a-z]|kafka_(?:broker|topic_|consumergroup_))[a-z0-9_]*)([\"`{])")
 	used := map[string]bool{}
 	visit := func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") ||

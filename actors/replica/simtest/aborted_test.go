@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -328,7 +330,6 @@ func (a *account) newest(m *rig.Machine) {
 // TestAbortedIndexDamaged damages .txn files of running and stopped nodes. They must be rebuilt, without
 // anybody reading aborted records meanwhile. Scrubbing must find the damage without any read.
 func TestAbortedIndexDamaged(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	indexes := func(a *account, m *rig.Machine) (names []string) {
 		all, _ := m.Disk.List(path.Join(rig.DataDir, "segments", fmt.Sprint(rig.Group)))
 		for _, n := range all {

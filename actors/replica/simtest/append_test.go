@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -8,7 +10,6 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
@@ -44,7 +45,6 @@ func promise(b *bench, acked int16, n int) (copies []int, own []bool) {
 }
 
 func TestAcknowledgedIsOnDisk(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, nodes := range []int{1, 2, 3, 5} {
 		t.Run(fmt.Sprintf("%d nodes", nodes), func(t *testing.T) {
 			b := newBench(t, rig.Options{Nodes: nodes})

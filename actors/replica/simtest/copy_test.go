@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -10,7 +12,6 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"chronik/actors/actortest/rig"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
@@ -37,7 +38,6 @@ func (b *bench) questions(f *rig.Machine) *[]asked {
 
 // TestCopyGoesOn checks that a copy continues with the next leader where the previous one left it.
 func TestCopyGoesOn(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	b := newBench(t, rig.Options{Nodes: 3, FlushBytes: 64 << 10, KeepBytes: 16 << 10})
 	l, f := b.leader(), b.follower()
 	b.put(b.values("a"))
@@ -78,7 +78,6 @@ func TestCopyGoesOn(t *testing.T) {
 // TestCopySurvivesItsNode: a follower that copies segments crashes, and loses what its disk had not synced.
 // After the restart it must continue from the last stored progress.
 func TestCopySurvivesItsNode(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, first := range []bool{true, false} {
 		b := newBench(t, rig.Options{Nodes: 3, FlushBytes: 64 << 10, KeepBytes: 16 << 10})
 		f := b.follower()
@@ -150,7 +149,6 @@ func TestCopyGoesOnAtOnce(t *testing.T) {
 
 // TestCopyIsKeptWithoutALeader checks that a copy continues after a long time without a leader.
 func TestCopyIsKeptWithoutALeader(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	b := newBench(t, rig.Options{Nodes: 3, FlushBytes: 64 << 10, KeepBytes: 16 << 10})
 	l, f := b.leader(), b.follower()
 	b.leaveBehind(f)
@@ -234,7 +232,6 @@ func TestCopyBeginsAnewBehindForgottenTombstones(t *testing.T) {
 // also an earlier marker, of a record that was copied from the previous one. The copy must start again, or
 // the transaction would stay open.
 func TestCopyBeginsAnewBehindForgottenMarkers(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	const retention = 2 * time.Hour
 	b := compacting(t, 1, 3, map[string]string{"delete.retention.ms": fmt.Sprint(retention.Milliseconds()), "min.cleanable.dirty.ratio": "0"})
 	l, f := b.leader(), b.follower()
@@ -290,7 +287,6 @@ func TestCopyBeginsAnewBehindForgottenMarkers(t *testing.T) {
 // TestCopyOfADeposedLeader: a copy is complete when its leader has been deposed. The snapshot of the next
 // leader is the same or older. The follower must not request entries that no replica has.
 func TestCopyOfADeposedLeader(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	deposed := 0
 	for seed := range uint64(20) {
 		b := newBench(t, rig.Options{Seed: seed + 1, Nodes: 3, FlushBytes: 1 << 10, KeepBytes: 1})
@@ -372,7 +368,6 @@ func TestCopyThenTruncation(t *testing.T) {
 // TestTruncationThenCopy is the same, but the entries of the next leader arrive just before the copy is in
 // segments.
 func TestTruncationThenCopy(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	between := 0
 	for steps := range 40 {
 		b := newBench(t, rig.Options{Nodes: 3, FlushBytes: 1 << 30, KeepBytes: 1})
@@ -434,7 +429,6 @@ func TestTruncationThenCopy(t *testing.T) {
 // many partitions. When a follower has copied the segments, the leader must still have the entries written
 // meanwhile in memory. Otherwise the follower would copy for ever, and a new one could never vote.
 func TestCopyEndsUnderLoad(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	b := newBench(t, rig.Options{Nodes: 3, FlushBytes: 1 << 10, KeepBytes: 1})
 	b.MinDelay, b.MaxDelay = 10*time.Millisecond, 12*time.Millisecond
 	l, f := b.leader(), b.follower()

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -98,7 +100,6 @@ func TestCopyReadsAheadWithinTheLeadersMemory(t *testing.T) {
 }
 
 func TestCopyKeepsToItsMaximumRate(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	o := rig.Options{Broker: func(c *config.Broker) { c.CopyRate = 1 << 20 }}
 	took, _ := timeCopy(t, o, cluster.Level7, 16, 0) // half of it is the burst
 	t.Log(took)

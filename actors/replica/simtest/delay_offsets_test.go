@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -7,7 +9,6 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
@@ -92,7 +93,6 @@ func (l *delayedLog) check(due kafka.Offset) {
 
 // No kind of ListOffsets may lead a consumer past a waiting record, wherever the records are.
 func TestListOffsetsWhileRecordsWait(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	const delay, apart, records = 10 * time.Minute, time.Minute, 8
 	for _, c := range []struct {
 		name                      string

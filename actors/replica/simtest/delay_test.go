@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -6,7 +8,6 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
@@ -90,7 +91,6 @@ func TestDelayIsPunctual(t *testing.T) {
 }
 
 func TestDelayAcrossRestartsAndCopies(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	const delay = time.Minute
 	b := newBench(t, rig.Options{Nodes: 3, Configs: delayOf(delay)})
 	b.put(b.values("due"))

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -8,7 +10,6 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/protocol/kafka"
@@ -50,7 +51,6 @@ func setConfig(l *rig.Machine, name, value string) {
 }
 
 func TestFullDiskIsFreedByRetention(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, name := range []string{"retention.ms", "retention.bytes"} {
 		t.Run(name, func(t *testing.T) {
 			b, l := fullDisk(t, 0)

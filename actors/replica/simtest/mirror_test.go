@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -6,7 +8,6 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/budget"
@@ -252,7 +253,6 @@ func TestFenceAndReverse(t *testing.T) {
 
 // TestForcedPromotion also kills the leader at every moment of it.
 func TestForcedPromotion(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for delay := range 12 {
 		b := newMirrorBench(t, rig.Options{Nodes: 3, Seed: uint64(delay + 1)})
 		b.mirror(kerror.None, stored(0, 0, b.at(b.stamp(), producer(1, 0, 0), "a")), stored(3, 0, b.inTransaction(2, 0)))

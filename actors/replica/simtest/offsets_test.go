@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -8,7 +10,6 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/actortest/rig"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
@@ -104,7 +105,6 @@ func TestMaxTimestampWithoutRoom(t *testing.T) {
 // TestListOffsetsBesideCompaction: a segment is joined with the next one while it is searched, and the record
 // that would have been found is superseded. The next one by time is in the other part.
 func TestListOffsetsBesideCompaction(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	var compacted time.Duration
 	begin := func() (b *bench, asked int64) {
 		b = compacting(t, 1, 1, nil)

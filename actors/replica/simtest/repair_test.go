@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -217,7 +219,6 @@ func TestDamageAlone(t *testing.T) {
 // segments must be copied from an undamaged replica, with the same value for each key. A leader must hand
 // over leadership first.
 func TestCompactedSegmentRenewed(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, x := range []struct {
 		name             string
 		leads, compacted bool
@@ -347,7 +348,6 @@ func falsify(t *testing.T, disk *memfs.Mem, segment string) {
 // damaged one is being repaired. It stays leader and offers its snapshot again. The copied data must still be
 // there.
 func TestCopyOutlastsItsLeadersTrouble(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	b := newBench(t, rig.Options{Nodes: 3, FlushBytes: 64 << 10, KeepBytes: 16 << 10})
 	f := b.follower()
 	b.leaveBehind(f)

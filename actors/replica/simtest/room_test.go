@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -62,7 +64,6 @@ func TestDeletingBehindMuchThatFoundNoRoom(t *testing.T) {
 // TestFullFollowerIsFarBehind: a follower with a full disk needs more than its leader has in memory. The
 // records deleted meanwhile must make room for it.
 func TestFullFollowerIsFarBehind(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	b := newBench(t, rig.Options{Nodes: 3, FlushBytes: 1, KeepBytes: 1, Configs: map[string]string{"segment.bytes": "1048576"}, WAL: wal.Options{FileSize: 1 << 20, FirstFile: 1 << 20, Files: 4}})
 	for range 20 {
 		b.put(b.filler(300_000))

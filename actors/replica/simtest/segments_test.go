@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -78,7 +80,6 @@ func TestFlushAndRestartChangeNothing(t *testing.T) {
 // TestRollBySize checks that all replicas seal segments at the same offsets, and that none is larger than
 // segment.bytes.
 func TestRollBySize(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	b := newBench(t, rig.Options{Nodes: 3, FlushBytes: 1, Configs: map[string]string{"segment.bytes": "1048576"}})
 	one := int64(len(b.filler(200 << 10)))
 	for range 23 {
@@ -202,7 +203,6 @@ func TestRetention(t *testing.T) {
 // TestWALIsReleased checks that the log keeps few files however much is written, since committed entries move
 // to segments.
 func TestWALIsReleased(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	b := newBench(t, rig.Options{Nodes: 3})
 	for i := range 200 {
 		b.put(b.filler(20 << 10))
@@ -251,7 +251,6 @@ func TestNoRoomForSegments(t *testing.T) {
 // TestDeletionOnFullDisk checks that deletion makes room even if there is none for the entries that wait to
 // be flushed, nor for a manifest. The entries must be flushed afterwards.
 func TestDeletionOnFullDisk(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	b := newBench(t, rig.Options{FlushBytes: 1, KeepBytes: 1, Configs: map[string]string{"segment.bytes": "1048576"}, WAL: wal.Options{FileSize: 1 << 20, FirstFile: 1 << 20, Files: 4}})
 	l := b.leader()
 	for range 40 {

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -10,7 +12,6 @@ import (
 
 	"chronik/actors/actortest"
 	"chronik/actors/actortest/rig"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/protocol/batch"
@@ -100,7 +101,6 @@ func (r *tierRig) check(m *rig.Machine) {
 }
 
 func TestTierUploadsAndDeletesLocally(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	r := newTierRig(t, 3, tierConfigs("local.retention.bytes", "3000"))
 	behind := r.follower()
 	behind.Crash(1)

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -9,14 +11,12 @@ import (
 	"time"
 
 	"chronik/actors/actortest/rig"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
 	"chronik/wal"
 )
 
 func TestTrimmedRecordsLeaveTheDisk(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	t.Run("running", func(t *testing.T) { eraseTrimmed(t, false) })
 	t.Run("restarted", func(t *testing.T) { eraseTrimmed(t, true) })
 }
@@ -45,7 +45,6 @@ func eraseTrimmed(t *testing.T, restart bool) {
 }
 
 func TestBriefClockJumpExpiresNothing(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	b := newBench(t, rig.Options{Nodes: 1})
 	b.put(b.values("a"))
 	l := b.leader()

@@ -24,6 +24,6 @@
 //  10. A cursor passes offsets only if they were read, or are proven to hold no batch (scan_source.go).
 //  11. Pages hide what the user's ACLs refuse (rights.go). That is never the check itself, and unknown rights hide nothing.
 //
-// An endpoint is a row in routes.go; `go test -run OpenAPI -update` then rewrites assets/openapi.json. The pages are
+// An endpoint is a row in routes.go; `go test -tags e2e -run OpenAPI -update` then rewrites assets/openapi.json. The pages are
 // plain script modules in assets.
 package console

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package console
 
 import (
@@ -209,7 +211,7 @@ func TestOpenAPI(t *testing.T) {
 	got, err := os.ReadFile("assets/openapi.json")
 	check(t, err)
 	if !bytes.Equal(got, want) {
-		t.Fatal("assets/openapi.json does not match the routes; run go test -run OpenAPI -update")
+		t.Fatal("assets/openapi.json does not match the routes; run go test -tags e2e -run OpenAPI -update")
 	}
 }
 

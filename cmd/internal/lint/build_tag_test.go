@@ -4,31 +4,32 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// TestEndToEndFilesAreTagged keeps `go test ./...` from building the end-to-end tests. Their doc.go files have the tag
-// too, so that a command without it fails instead of finding no tests. The harness has none: other tests import it.
+// TestEndToEndFilesAreTagged keeps `go test ./...` from building the tests that run whole nodes. Where a package has
+// only tests, its doc.go has the tag too, so that a command without it fails instead of finding no tests.
 func TestEndToEndFilesAreTagged(t *testing.T) {
+	wholeNodes := regexp.MustCompile(`/simtest/\w+\.go$|/e2e/\w+/\w+\.go$|/(e2e|actortest|storeowner|admin|console|kafkatools)/\w+_test\.go$`)
 	tagged := regexp.MustCompile(`^//go:build e2e( && [^|\n]+)?\n`)
-	dir := os.DirFS("../e2e")
-	err := fs.WalkDir(dir, ".", func(name string, _ fs.DirEntry, err error) error {
-		harness := path.Dir(name) == "." && !strings.HasSuffix(name, "_test.go")
-		if err != nil || harness || path.Ext(name) != ".go" {
+	root := os.DirFS("../../..")
+	for _, dir := range []string{"actors", "cmd"} {
+		err := fs.WalkDir(root, dir, func(name string, _ fs.DirEntry, err error) error {
+			if err != nil || !wholeNodes.MatchString(name) {
+				return err
+			}
+			source, err := fs.ReadFile(root, name)
+			if err == nil && !tagged.Match(source) {
+				t.Errorf("%s must begin with //go:build e2e", name)
+			}
 			return err
+		})
+		if err != nil {
+			t.Fatal(err)
 		}
-		source, err := fs.ReadFile(dir, name)
-		if err == nil && !tagged.Match(source) {
-			t.Errorf("cmd/internal/e2e/%s must begin with //go:build e2e", name)
-		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -5,13 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/protocol/acl"
 )
 
 func TestMembersFollowThePrimary(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	expect := func(s side, want string) {
 		s.eventually(want, func() string { return fmt.Sprint(s.image().Rules().Members) })
 	}
@@ -33,7 +33,6 @@ func TestMembersFollowThePrimary(t *testing.T) {
 }
 
 func TestGrantsWaitForARefusedMember(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	a, b := newClusters(t)
 	for i := range acl.MaxGroups {
 		call(b, admincall.AlterMembers, admincall.AlterMembersRequest{Group: fmt.Sprint(i), Add: []string{"ann"}})

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -7,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 )
@@ -29,7 +30,6 @@ func splitRegistries(t *testing.T, subjects ...string) (old, next side) {
 }
 
 func TestOldPrimaryMovesItsVersionsAside(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	a, b := splitRegistries(t, "t-value", "com.example.Order")
 	a.produce()
 	a.register("t-value", "long")
@@ -58,7 +58,6 @@ func TestOldPrimaryMovesItsVersionsAside(t *testing.T) {
 }
 
 func TestVersionsThatCannotMoveStay(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	a, b := splitRegistries(t, "t-value", "t-key", "own-value")
 	a.must(kmsg.CreateTopics, 5, `{"TimeoutMillis":5000,"Topics":[{"Topic":"own","NumPartitions":1,"ReplicationFactor":3}]}`)
 	a.register("own-value", "long")

@@ -1,15 +1,15 @@
+//go:build e2e
+
 package simtest
 
 import (
 	"testing"
 	"time"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 )
 
 func TestSubjectsOfPromotedTopicsOnlyGetVersions(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	a, b := newClusters(t)
 	a.register("t-value", "int")
 	a.register("t-key", "int")

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -203,7 +205,6 @@ func TestGroupConfigsFollow(t *testing.T) {
 }
 
 func TestOffsetsOfADivergedLogAreReplaced(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	a, b := newClusters(t)
 	setStart := func(s side, offset int) {
 		s.must(kmsg.AlterShareGroupOffsets, 0, `{"GroupID":"s","Topics":[{"Topic":"t","Partitions":[{"StartOffset":%d}]}]}`, offset)

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -14,7 +16,6 @@ import (
 )
 
 func TestIdleMirrorsAreNotNamed(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	p := newPair(t, 200, nil)
 	p.link(0)
 	p.write(199, "a")

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -7,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
@@ -109,7 +110,6 @@ func TestMirrorWithoutGapsIsNotCompared(t *testing.T) {
 
 // Each side has compacted what the other has not, in many segments and partitions.
 func TestComparesSegments(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	const partitions = 3
 	p := newPair(t, partitions, map[string]string{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0", "segment.ms": "1000"})
 	fill := func() {

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -10,7 +12,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
@@ -40,7 +41,6 @@ func TestFollowsLogStart(t *testing.T) {
 }
 
 func TestStopsOnTruncation(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for name, c := range map[string]struct {
 		sameEpoch bool
 		rewritten int

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -10,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/message"
 )
@@ -66,7 +67,6 @@ func TestCopiesSlowTier(t *testing.T) {
 }
 
 func TestStallNamesItsCause(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for cause, tiered := range map[string]bool{"tiered storage": true, "corrupt": false} {
 		p := newPair(t, 1, nil)
 		p.write(0, strings.Repeat("x", 1000))

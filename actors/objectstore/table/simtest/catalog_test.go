@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -9,7 +11,6 @@ import (
 	"time"
 
 	"chronik/actors/actortest"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
@@ -71,7 +72,6 @@ func (w catalogFixture) replaceEntry(topic string) {
 }
 
 func TestOutsideTableFollowsItsTopic(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	w := newPublishedTable(t, threeNodes)
 	w.SetConfigs("t", config.TableName+"=renamed")
 	w.expectPublished("renamed")
@@ -124,7 +124,6 @@ func TestForeignOutsideTableStays(t *testing.T) {
 }
 
 func TestOutsideTableOfACopy(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	restore := func(w catalogFixture) catalogFixture {
 		w.TakePoint()
 		x := fixtureOf(w.t, actortest.NewScene(w.t, 2, oneNode, w.c.Objects, actortest.CopiedStoreURL))

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -8,14 +10,12 @@ import (
 	"time"
 
 	"chronik/actors/actortest"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/node/health"
 	"chronik/protocol/config"
 )
 
 func TestTableOfMostlyBadRows(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	w := newTable(t, oneNode)
 	id := w.registerField("t-value", `{"type":"int","logicalType":"date"}`)
 	write := func(n int, payload string) {

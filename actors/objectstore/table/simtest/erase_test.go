@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -213,7 +215,6 @@ func TestTableEraseDropsNoRecordsOfAnUnrelatedCopy(t *testing.T) {
 }
 
 func TestTableEraseFindsUndecodedKeysAfterACrash(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, rewritten := range []string{"x", "y"} { // which changes the order of the files
 		w := newTable(t, oneNode)
 		for _, letters := range []string{"ax", "by"} {

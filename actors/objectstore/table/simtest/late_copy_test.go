@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -22,7 +24,6 @@ import (
 
 // TestLateCopyIntoOriginalPrefix: the replica's later versions have the table's location, but lack the restored cluster's rows.
 func TestLateCopyIntoOriginalPrefix(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.putKeys("k")
 	w.expectRows(byOffset{0: {"a"}, 1: {"b"}, 2: {"k"}})
@@ -109,7 +110,6 @@ func newForkedTable(t *testing.T, level cluster.FeatureLevel) (original, restore
 
 // TestRestoreSkipsLateCopy: the source has both histories. The table has had no commit at level 6.
 func TestRestoreSkipsLateCopy(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, level := range []cluster.FeatureLevel{cluster.Level5, cluster.Level6} {
 		t.Run(fmt.Sprint(level), func(t *testing.T) {
 			w, second := newForkedTable(t, cluster.Level5)
@@ -132,7 +132,6 @@ func TestRestoreSkipsLateCopy(t *testing.T) {
 
 // TestRestoreFromHandCopySkipsLateCopy: the old prefix has lost its tables, and the operator's copy has both histories.
 func TestRestoreFromHandCopySkipsLateCopy(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, level := range []cluster.FeatureLevel{cluster.Level5, cluster.Level6} {
 		t.Run(fmt.Sprint(level), func(t *testing.T) {
 			w, second := newForkedTable(t, level)
@@ -204,7 +203,6 @@ func TestRestoreAfterMoveBack(t *testing.T) {
 
 // TestLateCopyOfALaterGeneration: the original was itself restored, so both clusters record a signature.
 func TestLateCopyOfALaterGeneration(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	first := newTableWithHistory(t, cluster.MaxLevel)
 	first.TakePoint()
 	w := first.restored(restoreOptions{})
@@ -226,7 +224,6 @@ func TestLateCopyOfALaterGeneration(t *testing.T) {
 
 // TestLateCopyDoesNotUndoAnErasure: the erasure has left the table without rows.
 func TestLateCopyDoesNotUndoAnErasure(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.Trim("t", 2)
 	w.TakePoint()

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -7,7 +9,6 @@ import (
 	"time"
 
 	"chronik/actors/actortest"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
 	"chronik/protocol/config"
@@ -15,7 +16,6 @@ import (
 
 // TestTablesTakeTurns: with memory for one file, the queue is longer than a coordinator waits. No file is written in vain.
 func TestTablesTakeTurns(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	const tables, minutes = 16, 24
 	w := prepareCluster(t, oneNode)
 	w.c.Nodes[0].Settings.Kafka["node.memory.bytes"] = fmt.Sprint(4 << 30)

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -161,7 +163,6 @@ func TestTableRefillAcrossColumnUpgrade(t *testing.T) {
 }
 
 func TestTableRefillHoldsRetention(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	w := newRetainingCluster(t)
 	w.createTable(layout{partitions: 1, replicas: 1})
 	w.put("a")
@@ -247,7 +248,6 @@ func TestTableRefillKeepsTheOrderOfRows(t *testing.T) {
 
 // TestTableRefillAmongErasedTimes: a new topic has records within the offsets and times of erased rows.
 func TestTableRefillAmongErasedTimes(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, erasure := range []string{"before the attach", "after the attach", "in a table from level 5"} {
 		for _, lost := range []string{"parquet", "avro"} {
 			t.Run(erasure+"/"+lost, func(t *testing.T) {

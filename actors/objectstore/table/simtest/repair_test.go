@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -8,7 +10,6 @@ import (
 	"time"
 
 	"chronik/actors/actortest"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/node/health"
@@ -20,7 +21,6 @@ import (
 
 // TestTableRepairKeepsRows: the topic has no records, and the directory has merged, erased and uncommitted files.
 func TestTableRepairKeepsRows(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for name, c := range map[string]struct {
 		exts    []string
 		newest  bool

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -9,7 +11,6 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/actortest"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/env"
 	"chronik/actors/node/health"
@@ -85,7 +86,6 @@ func TestRestoreBesideLaterVersions(t *testing.T) {
 
 // TestRestoreKeepsVersionsThatSourceLacks: the copy in the new prefix is more recent than the old prefix.
 func TestRestoreKeepsVersionsThatSourceLacks(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	w := newTableWithHistory(t, cluster.MaxLevel)
 	w.TakePoint()
 	replica := w.replicate()

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -9,7 +11,6 @@ import (
 	"time"
 
 	"chronik/actors/actortest"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -43,7 +44,6 @@ func (w fixture) expectRestoring() {
 
 // TestTableAfterRestore: the table comes along, with the rows that it got after the point.
 func TestTableAfterRestore(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, level := range []cluster.FeatureLevel{cluster.Level5, cluster.Level6} {
 		for _, byHand := range []string{"nothing", ".avro", ""} {
 			t.Run(fmt.Sprint(level, byHand), func(t *testing.T) {

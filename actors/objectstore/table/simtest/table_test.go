@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -25,7 +27,6 @@ import (
 )
 
 func TestQuietTableCostsOnlyListings(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	w := startCluster(t, threeNodes)
 	w.CreateTiered("plain", 3)
 	w.Fill("plain", 1)

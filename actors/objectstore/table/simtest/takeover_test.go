@@ -1,3 +1,5 @@
+//go:build e2e
+
 package simtest
 
 import (
@@ -10,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest"
-	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
@@ -206,7 +207,6 @@ func TestTableAfterRecover(t *testing.T) {
 
 // Both copies write in the same epoch. That recover then skips epochs does not make their logs equal.
 func TestTableAfterRecoverOfACopy(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	rounded := kafka.Timestamp(actortest.Epoch.UnixMilli())
 	t.Run("different times", func(t *testing.T) { recoverCopyWithTable(t, rounded+1, rounded+2) })
 	t.Run("one rounded time", func(t *testing.T) { recoverCopyWithTable(t, rounded, rounded) })
@@ -297,7 +297,6 @@ func TestTableAfterRecoverBehindAMarker(t *testing.T) {
 
 // The search for skipped transactions takes several writes.
 func TestTableFarBehindAtATakeOver(t *testing.T) {
-	suite.Require(t, suite.Integration)
 	for _, originalCommits := range []bool{true, false} {
 		t.Run(fmt.Sprint(originalCommits), func(t *testing.T) {
 			w := newTable(t, oneNode)

@@ -16,7 +16,7 @@
 // deploy/image/setup links the names into the container image; deploy/image/other-tools answers for all others.
 //
 // Invariants:
-//  1. Standard output and exit codes are those of Kafka's tools, as recorded by `go test -run TestGolden -record`.
+//  1. Standard output and exit codes are those of Kafka's tools, as recorded by `go test -tags e2e -run TestGolden -record`.
 //     Lists are sorted, and deprecation notices are left out.
 //  2. An option that a tool's row does not list is refused by name. Options are checked before anything is sent.
 //  3. A failure to connect, log in, read or write exits with 1, also where Kafka's tool exits with 0.
