@@ -92,9 +92,10 @@ func TestFenceRollback(t *testing.T) {
 // TestFenceCopy: the original keeps the prefix, even if the copy is so fresh that it gets its claim in.
 func TestFenceCopy(t *testing.T) {
 	for _, c := range []struct {
-		nodes int
-		age   time.Duration
-	}{{1, 0}, {1, 3 * time.Second}, {3, 0}, {3, 3 * time.Second}} {
+		nodes      int
+		age        time.Duration
+		bucketFull bool // until the copy is made
+	}{{1, 0, false}, {1, 3 * time.Second, false}, {3, 0, false}, {3, 3 * time.Second, false}, {1, 0, true}, {3, 0, true}} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			w := newTieredCluster(t, c.nodes)
 			for _, topic := range []string{"a", "b"} {
@@ -104,6 +105,16 @@ func TestFenceCopy(t *testing.T) {
 			a := w.records("a")
 			b := w.records("b")
 			objects := w.objects()
+			if c.bucketFull {
+				w.c.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, _ string) error {
+					if op == objectstore.OpPut {
+						return objectstore.ErrDenied
+					}
+					return nil
+				}
+				w.c.RunFor(8 * time.Second)
+				w.c.Objects.Before = nil
+			}
 			staging := w.clone()
 			w.c.RunFor(c.age)
 			staging.Boot()

@@ -42,7 +42,7 @@ type fence struct {
 	judged    cluster.Fence // the fence state at the end of the last check
 	level     cluster.FeatureLevel
 	due       time.Duration // time of the next check
-	ownedAt   time.Duration // time of the last listing that admitted writes
+	ownedAt   time.Duration // time of the last listing without a rival
 	renewAt   time.Duration
 	retry     ask.Backoff
 }
@@ -145,6 +145,9 @@ func (f *fence) judge(l *listed) {
 	im := f.node.View.Image()
 	state, records := im.Fence(), im.AtLeast(cluster.Level4)
 	own, rival := l.epochs(state)
+	if rival == 0 { // an owner that cannot store its next claim, as in a full bucket, is still the incumbent
+		f.ownedAt = l.at
+	}
 	switch {
 	case rival > 0 && records && f.incumbent(state, rival):
 		f.ownership.owns = false
@@ -167,7 +170,7 @@ func (f *fence) judge(l *listed) {
 		f.ownership.owns = true
 		f.ownership.rival = 0
 		f.ownership.takenAt = state.TakenAt
-		f.founder, f.ownedAt = false, l.at
+		f.founder = false
 		f.gate.note(l.listing, l.at)
 		f.publish()
 		f.finish(im, l.obsolete(state, own))
