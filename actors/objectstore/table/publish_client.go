@@ -23,8 +23,9 @@ type outsideCatalog struct {
 	ctx      context.Context
 	env      *env.Env
 	settings config.TableCatalog
-	token    string // from the last login
-	wrote    bool   // a request may have changed the table
+	admit    func() error // fails if the cluster is fenced from the prefix
+	token    string       // from the last login
+	wrote    bool         // a request may have changed the table
 }
 
 func (o *outsideCatalog) entry(name string) iceberg.Entry {
@@ -76,6 +77,11 @@ func (o *outsideCatalog) logIn(scope string) error {
 }
 
 func (o *outsideCatalog) exchange(method, address string, header http.Header, body []byte) (env.HTTPResponse, error) {
+	if method != http.MethodGet { // another copy may have taken over during the job's earlier requests
+		if err := o.admit(); err != nil {
+			return env.HTTPResponse{}, err
+		}
+	}
 	r, err := http.NewRequestWithContext(o.ctx, method, address, bytes.NewReader(body))
 	if err != nil {
 		return env.HTTPResponse{}, err

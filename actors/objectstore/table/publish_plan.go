@@ -136,10 +136,11 @@ func (c *coordinator) entryJob(name string, e cluster.CatalogEntry, work func(*d
 	then func(wrote bool, err error)) {
 	catalog := &outsideCatalog{env: c.node.Env, settings: c.node.Config().TableCatalog, token: c.outside.token}
 	c.job(func(ctx context.Context) error {
-		if err := c.objects.Admit(ctx, objectstore.OpPut, e.Dir); err != nil { // a fenced copy writes nothing
+		catalog.ctx = ctx
+		catalog.admit = func() error { return c.objects.Admit(ctx, objectstore.OpPut, e.Dir) }
+		if err := catalog.admit(); err != nil {
 			return err
 		}
-		catalog.ctx = ctx
 		entry := catalog.entry(name)
 		entry.TakeOver, entry.Replace = e.TakeOver, e.Replace
 		return work(&directory{host: c.host, ctx: ctx, path: e.Dir}, entry)

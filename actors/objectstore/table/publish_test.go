@@ -1,6 +1,7 @@
 package table
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -9,8 +10,36 @@ import (
 	"testing"
 
 	"chronik/actors/env"
+	"chronik/actors/objectstore"
 	"chronik/protocol/config"
 )
+
+func admitAll() error { return nil }
+
+func TestOutsideCatalogIsUnchangedAfterATakeover(t *testing.T) {
+	var refusal error
+	exchange := func(r *http.Request) (env.HTTPResponse, error) {
+		if refusal != nil {
+			t.Errorf("a fenced copy sends %s %s", r.Method, r.URL)
+		}
+		refusal = objectstore.ErrFenced
+		return env.HTTPResponse{Status: http.StatusOK}, nil
+	}
+	o := &outsideCatalog{ctx: t.Context(), admit: func() error { return refusal }, env: &env.Env{Exchange: exchange},
+		settings: config.TableCatalog{URI: "https://catalog"}}
+	_, _, load := o.Do(http.MethodGet, "/t", nil)
+	if load != nil {
+		t.Fatal(load)
+	}
+	_, _, commit := o.Do(http.MethodPost, "/t", nil)
+	_, _, drop := o.Do(http.MethodDelete, "/t", nil)
+	_, register := o.registerInGlue("t", "s3://b", "s3://b/f")
+	for _, err := range []error{commit, drop, register} {
+		if !errors.Is(err, objectstore.ErrFenced) {
+			t.Errorf("got %v, want %v", err, objectstore.ErrFenced)
+		}
+	}
+}
 
 func TestOutsideCatalogLogsInWhenNeeded(t *testing.T) {
 	var requests []string
@@ -26,7 +55,7 @@ func TestOutsideCatalogLogsInWhenNeeded(t *testing.T) {
 		}
 		return env.HTTPResponse{Status: http.StatusUnauthorized, Body: []byte("a:c")}, nil
 	}
-	o := &outsideCatalog{ctx: t.Context(), env: &env.Env{Exchange: exchange},
+	o := &outsideCatalog{ctx: t.Context(), admit: admitAll, env: &env.Env{Exchange: exchange},
 		settings: config.TableCatalog{URI: "https://catalog", TokenURI: "https://login", Credential: "id:a:b"}}
 	expect := func(status int, want ...string) {
 		t.Helper()
@@ -59,7 +88,7 @@ func TestOutsideCatalogTriesPolarisScope(t *testing.T) {
 		return env.HTTPResponse{Status: http.StatusOK, Body: []byte(`{"access_token":"t"}`)}, nil
 	}
 	for scope, accepted := range map[string]bool{config.DefaultCatalogScope: true, "chosen": false} {
-		o := &outsideCatalog{ctx: t.Context(), env: &env.Env{Exchange: exchange},
+		o := &outsideCatalog{ctx: t.Context(), admit: admitAll, env: &env.Env{Exchange: exchange},
 			settings: config.TableCatalog{URI: "https://catalog", Credential: "id:a", Scope: scope}}
 		if _, _, err := o.Do(http.MethodGet, "/v1/config", nil); (err == nil) != accepted {
 			t.Errorf("scope %s: %v", scope, err)
@@ -80,7 +109,7 @@ func TestRegisterInGlue(t *testing.T) {
 			got = fmt.Sprintf("%s %s %s %s", r.URL, r.Header.Get("Authorization"), r.Header.Get("X-Amz-Target"), body)
 			return env.HTTPResponse{Status: http.StatusBadRequest, Body: []byte(`{"__type":"EntityNotFoundException","Message":"secret"}`)}, err
 		}}
-	o := &outsideCatalog{ctx: t.Context(), env: e,
+	o := &outsideCatalog{ctx: t.Context(), admit: admitAll, env: e,
 		settings: config.TableCatalog{URI: "https://glue/iceberg", Warehouse: "123", Namespace: "n", GlueRegion: "r"}}
 	status, err := o.entry("t").Register("s3://b", "s3://b/f")
 	const want = `https://glue/ r/glue AWSGlue.CreateTable {"CatalogId":"123","DatabaseName":"n","TableInput":{"Name":"t",` +
