@@ -31,6 +31,9 @@ type savedPoint struct {
 // announceTime is enough for a copy with a metadata leader to leave its notice, and for the owner to see it.
 const announceTime = 5 * time.Second
 
+// fenceTime is how long a cluster may still write after another copy's claim, according to the object store reference.
+const fenceTime = 2 * time.Second
+
 // busy leaves uploads under way, and sometimes a transaction open.
 func (o *operator) busy(s *site) {
 	o.write(s)
@@ -108,7 +111,11 @@ func (o *operator) startClone() bool {
 		o.copyDisks()
 	}
 	clone := o.startSnapshot(o.owner().url())
+	cloneOwns := o.owner().HasCondition(health.PrefixFenced)
 	o.claimPrefix()
+	if cloneOwns {
+		clone.c.RunFor(fenceTime)
+	}
 	clone.fenced = true
 	return true
 }

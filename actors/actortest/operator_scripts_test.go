@@ -149,6 +149,23 @@ func TestOperatorScripts(t *testing.T) {
 			o.checkTables()
 			o.dropTable()
 		}},
+		{"a clone gets the prefix while the original cannot reach the store", layout{1, 0}, func(o *operator) {
+			o.setTable(first, true)
+			o.checkTables()
+			o.stores.Before = func(n *Node, url string, op objectstore.Operation, key string) error {
+				if len(o.sites) == 1 {
+					return objectstore.ErrUnavailable
+				}
+				return o.checkRequest(n, url, op, key)
+			}
+			o.owner().c.RunFor(8 * time.Second)
+			o.copyDisks()
+			o.startClone()
+			o.stores.Before = o.checkRequest
+			o.produce(o.sites[1], first, 3)
+			o.owner().c.RunFor(time.Second)
+			o.checkTables()
+		}},
 		{"recover after random faults have evicted a soft-deleted topic", layout{3, 0}, func(o *operator) {
 			s := o.owner()
 			o.softDelete(s, first, 24*time.Hour, true)
