@@ -151,8 +151,11 @@ func (n *server) fatal(text string) {
 // load is zero until the node has started. It is safe for concurrent use.
 func (n *server) load() process.Load {
 	if h := n.started.Load(); h != nil {
-		return process.Load{Replicas: h.Node.Replicas.Load(), Memory: h.Node.Budget.Memory(),
-			LogActivity: h.Node.Rounds.Load()}
+		var rounds uint64 // Node.Rounds also counts an idle log's checks for space
+		for _, count := range h.Node.Health.Syncs.Counts() {
+			rounds += uint64(count)
+		}
+		return process.Load{Replicas: h.Node.Replicas.Load(), Memory: h.Node.Budget.Memory(), LogActivity: rounds}
 	}
 	return process.Load{}
 }

@@ -131,8 +131,8 @@ func (c *collections) neededRoom(allocated, live uint64) uint64 {
 		c.heavy = 0
 		room = min(room, headroom)
 	}
-	// A short burst that fits into a calm heap is no load. With 50,000 idle replicas, one scrape allocates 13 MB.
-	burst := c.heavy < steadyAfter && allocated < live*calmPercent/100
+	// A short burst without writes is no load if it fits into a calm heap. With 50,000 idle replicas, a scrape allocates 13 MB.
+	burst := !c.writing && c.heavy < steadyAfter && allocated < live*calmPercent/100
 	busy := c.heavy > 0 && !burst
 	c.costly++
 	if !c.writing || room <= max(live, leastLive)*busyLeastPercent/100 {

@@ -103,6 +103,16 @@ func TestScrapedCrowdedNodeCalmsDown(t *testing.T) {
 	}
 }
 
+func TestPulsedWriterIsBusy(t *testing.T) {
+	c := collections{memory: 8 << 30, writing: true}
+	for second := range 60 {
+		pulse := uint64(second%3) * 20 << 20 // two seconds of three
+		if _, giveBack := c.look(c.allocated+pulse, 200<<20, 0); giveBack {
+			t.Fatalf("forced a collection in second %d", second)
+		}
+	}
+}
+
 func TestRoomFitsSmallBudget(t *testing.T) {
 	c := collections{cost: 1, writing: true, memory: 128 << 20}
 	for range 60 {
