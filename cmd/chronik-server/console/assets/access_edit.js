@@ -72,7 +72,8 @@ export function addACL(view) {
     const add = () => change(view, 'ACL added', 'POST', '/acls', {body});
     const {warnings} = await api('POST', '/acls/preview', {body});
     if (warnings.length === 0) return add();
-    ask('Add this Deny?', 'Add anyway', [h('p', aclText(body)), warnings.map(text => notice('warning', sentence(text)))], add, 'danger');
+    return () => ask('Add this Deny?', 'Add anyway',
+      [h('p', aclText(body)), warnings.map(text => notice('warning', sentence(text)))], add, 'danger');
   });
 }
 

@@ -28,7 +28,7 @@ export function configList(view, scopes, query, target) {
   const change = async (source, body) => {
     const {path} = scopes[source], {lines} = await api('POST', `${path}/preview`, {query: target, body});
     if (lines.length === 0) return save(source, body);
-    ask('This change can delete data', 'Change anyway',
+    return () => ask('This change can delete data', 'Change anyway',
       [notice('warning', lines.map(line => h('p', line))), h('p', 'Undoing the change does not bring deleted records back.')],
       () => save(source, body), 'danger');
   };

@@ -2,7 +2,7 @@
 
 import {api} from './api.js';
 import {may} from './rights.js';
-import {action, ask, askByName, badge, card, count, duration, field, h, heading, input, listing, muted, notice, plural, searchBox,
+import {action, ask, askByName, badge, card, count, duration, field, go, h, heading, input, listing, muted, notice, plural, searchBox,
   table, time, toast} from './ui.js';
 
 const pathOf = t => `/deleted-topics/${encodeURIComponent(t.name)}`;
@@ -17,11 +17,11 @@ function undelete(t) {
     h('p.muted', 'Under a new name, share groups start anew, and ACLs and schema subjects stay with the old name.'),
     h('label', input('replace', {type: 'checkbox'}),
       ' Replace the topic that has this name. It is kept as a deleted topic; restart its clients.'),
-  ], async ({as, replace}, proceed) => {
+  ], async ({as, replace}) => {
     const name = as.trim() || t.name;
     await api('POST', `${pathOf(t)}/undelete`, {query: {id: t.id}, body: {as: name, replace: !!replace}});
     toast(`${name} is back`);
-    proceed('/topic', {name});
+    return () => go('/topic', {name});
   });
 }
 

@@ -3,7 +3,7 @@ import {chart} from './chart.js';
 import {configList} from './configs.js';
 import {retriesTab, stuckNotices} from './retries.js';
 import {may} from './rights.js';
-import {action, ask, badge, card, count, duration, empty, exactTime, field, fill, h, heading, input, link, listing, listQuery,
+import {action, ask, badge, card, count, duration, empty, exactTime, field, fill, go, h, heading, input, link, listing, listQuery,
   live, muted, notice, pager, planTable, plural, positionFields, positionOf, report, searchBox, sentence, table, tabs,
   tiles, time, toast, topicLink, visibleOnly} from './ui.js';
 
@@ -39,7 +39,7 @@ function resetOffsets(view, id, only = {}) {
       field('Partition', input('partition', {type: 'number', min: 0, placeholder: 'All', value: only.partition}))),
   ], async ({topic, partition, ...values}) => {
     const plan = await send({topic, partition: partition ? Number(partition) : undefined, to: positionOf(values)});
-    confirmOffsets(view, plan, 'Offsets reset', () => send({changes: plan.changes, apply: true}));
+    return () => confirmOffsets(view, plan, 'Offsets reset', () => send({changes: plan.changes, apply: true}));
   });
 }
 
@@ -65,15 +65,15 @@ function undoReset(view, id) {
   ask('Undo the last reset', 'Show plan', h('p', 'This returns to the offsets before the last reset by the console or chronik-server.'),
     async () => {
       const plan = await send({});
-      confirmOffsets(view, plan, 'Reset undone', () => send({changes: plan.changes}));
+      return () => confirmOffsets(view, plan, 'Reset undone', () => send({changes: plan.changes}));
     });
 }
 
 function deleteGroup(id) {
-  ask(`Delete ${id}`, 'Delete', h('p', 'This deletes the group and its offsets. It cannot be undone.'), async (_, proceed) => {
+  ask(`Delete ${id}`, 'Delete', h('p', 'This deletes the group and its offsets. It cannot be undone.'), async () => {
     await api('DELETE', '/group', {query: {id}});
     toast('Group deleted');
-    proceed('/groups');
+    return () => go('/groups');
   }, 'danger');
 }
 

@@ -30,7 +30,7 @@ function setUp(view, id) {
       ...Object.entries(plan.topic_set ?? {}).map(([name, value]) => ['Set ', h('code', `${name}=${value}`), ' on that topic']),
       ...Object.entries(plan.set).map(([name, value]) => ['Set ', h('code', `${name}=${value}`)])].filter(Boolean);
     if (steps.length === 0) return toast('Nothing to change');
-    ask('Apply this plan?', 'Apply', [steps.map(step => h('p', step)), warnings(plan)], async () => {
+    return () => ask('Apply this plan?', 'Apply', [steps.map(step => h('p', step)), warnings(plan)], async () => {
       await send({set, apply: true});
       toast('Retries are set up');
       view.update({});
@@ -65,8 +65,9 @@ function resend(view, id, topic, letter) {
       only: letter && [{partition: letter.partition, offset: letter.offset}]}});
     const others = leftOut(plan) && `Left out: ${leftOut(plan)}.`;
     if (plan.send === 0 && plan.skipped === 0 && !plan.notices) throw new Failure(`There is nothing to send. ${others}`);
-    if (plan.send === 0) return report('Nothing can be sent', h('div', others && h('p', others), warnings({notices: plan.notices}), skipped(plan)));
-    ask(`Send ${plural(plan.send, 'record')} of ${plan.topic} to ${plan.to}?`, 'Send', [
+    if (plan.send === 0) return () => report('Nothing can be sent',
+      h('div', others && h('p', others), warnings({notices: plan.notices}), skipped(plan)));
+    return () => ask(`Send ${plural(plan.send, 'record')} of ${plan.topic} to ${plan.to}?`, 'Send', [
       plan.copies > 0 && h('p', `Copies from the letters among them: ${count(plan.copies)}.`), others && h('p', others),
       warnings(plan), skipped(plan),
     ], async () => {

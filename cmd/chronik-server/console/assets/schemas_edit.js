@@ -1,7 +1,7 @@
 // Dialogs that change the cluster's schema registry.
 
 import {Failure, api} from './api.js';
-import {ask, askByName, field, h, input, pairs, plural, select, toast} from './ui.js';
+import {ask, askByName, field, go, h, input, pairs, plural, select, toast} from './ui.js';
 
 function references(text) {
   return pairs(text).map(([name, target]) => {
@@ -21,11 +21,11 @@ export function registerSchema(view, from) {
       field('Format', select('type', [['AVRO', 'Avro'], ['PROTOBUF', 'Protobuf'], ['JSON', 'JSON Schema']], from?.type))),
     field('Schema', text),
     field('References, one NAME=SUBJECT@VERSION per line', h('textarea', {name: 'references', rows: 2}, known)),
-  ], async ({name, type, schema, ...rest}, proceed) => {
+  ], async ({name, type, schema, ...rest}) => {
     const s = await api('POST', '/subject', {query: {name}, body: {type, schema, references: references(rest.references)}});
     toast(`The schema is version ${s.version} of ${s.subject}, with id ${s.id}`);
-    if (view.query.name === s.subject) view.update({version: s.version, base: ''}); // the address may name it already
-    else proceed('/subject', {name: s.subject, version: s.version});
+    if (view.query.name !== s.subject) return () => go('/subject', {name: s.subject, version: s.version});
+    view.update({version: s.version, base: ''}); // the address may name it already
   }).classList.add('wide');
 }
 
@@ -34,11 +34,11 @@ export function deleteSchema(view, s) {
   const {name} = s, permanent = s.deleted_versions.includes(s.version), all = permanent ? s.deleted_versions : s.versions;
   const choice = field('Delete', select('version', [[s.version, `Version ${s.version}`],
     ...permanent && s.versions.length > 0 ? [] : [['all', `The subject, with ${plural(all.length, 'version')}`]]]));
-  const submit = async ({version}, proceed) => {
+  const submit = async ({version}) => {
     const {deleted} = await api('DELETE', '/subject', {query: {name, version, permanent}});
     toast(`Deleted ${plural(deleted.length, 'version')}`);
-    if (permanent) proceed('/subjects');
-    else view.update({version: s.version, base: ''});
+    if (permanent) return () => go('/subjects');
+    view.update({version: s.version, base: ''});
   };
   if (permanent) {
     askByName(`Permanently delete from ${name}`, 'Delete', 'subject', name,

@@ -5,7 +5,7 @@ import {recordsTab} from './records.js';
 import {may} from './rights.js';
 import {schemasTab} from './schemas.js';
 import {tableTab} from './tables.js';
-import {action, ask, askByName, badge, bytes, card, count, empty, field, fill, h, heading, input, link, listQuery, live,
+import {action, ask, askByName, badge, bytes, card, count, empty, field, fill, go, h, heading, input, link, listQuery, live,
   menu, muted, notice, pager, pairs, planTable, plural, positionFields, positionOf, rate, rateOf, searchBox, sentence, sum, table,
   tabs, toast, topicLink} from './ui.js';
 
@@ -16,11 +16,11 @@ function createTopic() {
     field('Partitions', number('partitions')),
     field('Replication factor', number('replicas')),
     field('Configs, one NAME=VALUE per line', h('textarea', {name: 'configs', rows: 3, placeholder: 'retention.ms=7d'})),
-  ], async ({name, partitions, replicas, configs}, proceed) => {
+  ], async ({name, partitions, replicas, configs}) => {
     await api('POST', '/topics', {body: {name, partitions: Number(partitions), replication_factor: Number(replicas),
       configs: Object.fromEntries(pairs(configs))}});
     toast(`Created ${name}`);
-    proceed('/topic', {name});
+    return () => go('/topic', {name});
   });
 }
 
@@ -112,10 +112,10 @@ function deleteTopic(name) {
     t.mirror && ' While its link exists, what the source still has is copied anew.'));
   askByName(`Delete ${name}`, 'Delete', 'topic', name,
     [h('p', 'This deletes the topic and all its records. The files of its Iceberg table, if it has one, stay.', amount), outlook],
-    async (_, proceed) => {
+    async () => {
       await api('DELETE', topicPath(name));
       toast(`Deleted ${name}`);
-      proceed('/topics');
+      return () => go('/topics');
     });
 }
 
@@ -132,7 +132,7 @@ function deleteRecords(view, name) {
       plan.undated > 0 && `${plural(plan.undated, 'record')} will stay, from the first without a timestamp on.`].filter(Boolean).join(' ');
     if (total === 0 && kept) throw new Failure(kept);
     if (total === 0) return toast('There are no such records');
-    askByName(`Delete up to ${plural(total, 'record')} of ${name}?`, 'Delete', 'topic', name, [
+    return () => askByName(`Delete up to ${plural(total, 'record')} of ${name}?`, 'Delete', 'topic', name, [
       h('p', plan.bytes > 0 && `That is about ${bytes(plan.bytes)}. `, 'This cannot be undone. Records that are written from now on stay.'),
       kept && notice('warning', kept),
       plan.cancelled > 0 && notice('warning', `${plural(plan.cancelled, 'record')} not due yet will never be delivered.`),

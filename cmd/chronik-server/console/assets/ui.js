@@ -290,14 +290,15 @@ export function form(content, buttons, submit) {
 }
 
 /**
- * A form in a dialog, which closes when submit(values, proceed) succeeds. proceed is like go, but does nothing if the user has
- * closed the dialog or left the page meanwhile.
+ * A form in a dialog, which closes when submit(values) succeeds. To open another page or dialog, submit returns a function that
+ * does so. It is not called if the user has closed the dialog or left the page meanwhile.
  */
 export function ask(title, verb, content, submit, style = 'primary') {
   const buttons = [button('Cancel', () => dialog.close()), h(`button.${style}`, {type: 'submit'}, verb)];
   const dialog = modal('', form([h('h2', title), content], buttons, async values => {
     const address = location.hash;
-    await submit(values, (...to) => dialog.open && location.hash === address && go(...to));
+    const next = await submit(values);
+    if (typeof next === 'function' && dialog.open && location.hash === address) next();
     dialog.close();
   }));
   return dialog;
@@ -306,9 +307,9 @@ export function ask(title, verb, content, submit, style = 'primary') {
 /** ask for a change that destroys data. The user has to type the name of a topic or subject. */
 export function askByName(title, verb, kind, name, content, submit) {
   const confirm = field(`Type the ${kind}'s name to confirm`, input('confirm', {required: true}));
-  return ask(title, verb, [content, confirm], (values, proceed) => {
+  return ask(title, verb, [content, confirm], values => {
     if (values.confirm !== name) throw new Failure(`That is not the ${kind}'s name.`);
-    return submit(values, proceed);
+    return submit(values);
   }, 'danger');
 }
 

@@ -113,6 +113,8 @@ func TestConsoleLateResponses(t *testing.T) {
 			[]string{"Cancel", "Create topic"}, "", "Create a topic"},
 		{"a refresh under another dialog", "/topic?name=orders", "POST", []string{"Add partitions", "Add"},
 			[]string{"Cancel", "Delete records"}, "", "Delete records of orders"},
+		{"a plan under another dialog", "/topic?name=orders&tab=configs&q=retention.ms", "POST", []string{"Edit", "value=1", "Save"},
+			[]string{"Cancel", "Delete records"}, "", "Delete records of orders"},
 		{"a dialog after a closed one", "/subjects", "GET api/v1/subject/config", []string{"Configure"},
 			[]string{"Register a schema"}, "top.close()", "Configure the registry"},
 	} {
