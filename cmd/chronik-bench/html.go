@@ -30,17 +30,18 @@ func writeReport(file string, v any, brokers []named) error {
 	var plots []template.HTML
 	for _, p := range []struct {
 		title, x string
+		xLabels  []float64
 		of       func(result) ([]float64, []float64)
 	}{
-		{"MB/s, second by second", "seconds", func(r result) ([]float64, []float64) {
+		{"MB/s, second by second", "seconds", nil, func(r result) ([]float64, []float64) {
 			return perSecond(r, func(s second) float64 { return float64(s.bytes) / 1e6 })
 		}},
-		{"slowest answer of each second, ms", "seconds", func(r result) ([]float64, []float64) {
+		{"slowest answer of each second, ms", "seconds", nil, func(r result) ([]float64, []float64) {
 			return perSecond(r, func(s second) float64 { return float64(s.max) / 1000 })
 		}},
-		{"latency by percentile, ms", "percentile (50 to 99.99, in equal steps)", curveOf},
+		{"latency by percentile, ms", "percentile", percentiles, curveOf},
 	} {
-		if svg := plot(p.title, p.x, brokers, p.of); svg != "" {
+		if svg := plot(p.title, p.x, p.xLabels, brokers, p.of); svg != "" {
 			plots = append(plots, template.HTML(svg))
 		}
 	}
@@ -59,16 +60,15 @@ func perSecond(r result, of func(second) float64) (xs, ys []float64) {
 }
 
 func curveOf(r result) (xs, ys []float64) {
-	for i, p := range r.curve {
-		if p.quantile >= 50 && p.quantile < 100 {
-			xs, ys = append(xs, float64(i)), append(ys, p.ms)
-		}
+	for i := range r.curve {
+		xs = append(xs, float64(i))
 	}
-	return xs, ys
+	return xs, r.curve
 }
 
 // plot draws a line per round, with a colour per broker. It returns "" if there are fewer than two points.
-func plot(title, x string, brokers []named, of func(result) ([]float64, []float64)) string {
+// xLabels, if set, name the x values 0, 1, 2 and so on.
+func plot(title, xTitle string, xLabels []float64, brokers []named, of func(result) ([]float64, []float64)) string {
 	const left, right, top, bottom = 70, 870, 50, 270
 	maxX, maxY := 1.0, 0.001
 	for _, b := range brokers {
@@ -86,12 +86,16 @@ func plot(title, x string, brokers []named, of func(result) ([]float64, []float6
 		draw(`<text x="%.1f" y="%.1f" text-anchor="%s" fill="%s">%s</text>`, x, y, anchor, colour, template.HTMLEscapeString(text))
 	}
 	label(left, 30, "start", "black", title)
-	label((left+right)/2, bottom+38, "middle", "black", x)
-	xTicks, yTicks := ticks(maxX), ticks(maxY)
-	atX := func(v float64) float64 { return left + (right-left)*v/slices.Max(xTicks) }
+	label((left+right)/2, bottom+38, "middle", "black", xTitle)
+	if xLabels == nil {
+		xLabels = ticks(maxX)
+		maxX = slices.Max(xLabels)
+	}
+	yTicks := ticks(maxY)
+	atX := func(v float64) float64 { return left + (right-left)*v/maxX }
 	atY := func(v float64) float64 { return bottom - (bottom-top)*v/slices.Max(yTicks) }
-	for _, v := range xTicks {
-		label(atX(v), bottom+18, "middle", "gray", fmt.Sprintf("%.6g", v))
+	for i, v := range xLabels {
+		label(atX(maxX*float64(i)/float64(len(xLabels)-1)), bottom+18, "middle", "gray", fmt.Sprintf("%.6g", v))
 	}
 	for _, v := range yTicks {
 		label(left-8, atY(v)+4, "end", "gray", fmt.Sprintf("%.6g", v))

@@ -37,7 +37,7 @@ type result struct {
 	// or ended, by the first reason; when consuming, the number of failed fetches.
 	Refused map[string]int64 `json:"refused,omitempty"`
 
-	curve   []point
+	curve   []float64 // ms at each of percentiles
 	seconds []second
 }
 
@@ -49,8 +49,9 @@ func (r result) Refusals() (n int64) {
 	return n
 }
 
-// point is one point of the percentile curve; second has the figures of one second of the measured time.
-type point struct{ quantile, ms float64 }
+var percentiles = []float64{50, 75, 90, 95, 99, 99.5, 99.9, 99.95, 99.99}
+
+// second has the figures of one second of the measured time.
 type second struct {
 	bytes, count int64
 	max          int64 // µs
@@ -184,8 +185,8 @@ func (m *meter) result() result {
 	ms := func(q float64) float64 { return float64(all.ValueAtQuantile(q)) / 1000 }
 	r.BatchesPerSec, r.RecordsPerSec, r.MBPerSec = float64(r.Batches)/took, float64(records)/took, float64(bytes)/took/1e6
 	r.P50, r.P99, r.P999, r.Max = ms(50), ms(99), ms(99.9), float64(all.Max())/1000
-	for _, q := range []float64{0, 25, 50, 75, 90, 95, 99, 99.5, 99.9, 99.95, 99.99, 100} {
-		r.curve = append(r.curve, point{q, ms(q)})
+	for _, q := range percentiles {
+		r.curve = append(r.curve, ms(q))
 	}
 	if len(m.o.pids) > 0 && gone == 0 && records > 0 { // the CPU time of a process that has ended is not known
 		used -= float64(m.cpu0.Load()) / 1000
