@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -58,13 +57,7 @@ func TestMemoryUnderFaultsFrozen(t *testing.T) {
 	suite.Alone(t)
 	memoryUnderFault(t, false, func(r *memoryRun, n *e2e.Node) {
 		n.Signal(syscall.SIGSTOP)
-		// Otherwise the producer sits out several timeouts, while no node gets anything.
-		r.write(kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
-			if addr == n.Addr {
-				return nil, &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
-			}
-			return new(net.Dialer).DialContext(ctx, network, addr)
-		}))
+		r.write()
 		n.Signal(syscall.SIGCONT)
 	})
 }
@@ -219,11 +212,10 @@ func (r *memoryRun) createTopics(partitions int, configs map[string]*string) {
 }
 
 // write sends a quarter more than a node's memory, to the partitions in turn, as fast as it is acknowledged.
-func (r *memoryRun) write(opts ...kgo.Opt) {
-	opts = append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(time.Second),
+func (r *memoryRun) write() {
+	cl := e2e.Client(r.t, r.Addrs()[:1], kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(time.Second),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(1<<20), kgo.MaxBufferedBytes(32<<20),
 		kgo.BrokerMaxWriteBytes(2<<20))
-	cl := e2e.Client(r.t, r.Addrs()[:1], opts...)
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(r.t.Context(), memoryTimeout)
 	defer cancel()
