@@ -71,8 +71,7 @@ func Exchange[Req, Resp any](ctx context.Context, to kmsg.Requestor, c *Call[Req
 	return resp, outer, err
 }
 
-// explain corrects the failure of a call that the broker may lack. It asks for the broker's release, so that only users
-// of Chronik are told to upgrade.
+// explain tells a missing call on Chronik from one on another broker, and rewrites the message.
 func explain(ctx context.Context, to kmsg.Requestor, name string, e *Error) {
 	e.Unknown = *e == *Unsupported(name)
 	untagged := e.inferred && e.Code == kerror.ClusterAuthorizationFailed // see readInBand

@@ -16,7 +16,7 @@ type Error struct {
 	Message string
 	// inferred is set if the carrier has no room for a code, so that Code is only the closest one.
 	inferred bool
-	// Do and Exchange set Unknown if the broker lacks the call, and NotChronik if it is no older Chronik.
+	// Do and Exchange set Unknown if the broker lacks the call, and NotChronik if the broker is another product, such as Kafka.
 	Unknown, NotChronik bool
 }
 

@@ -110,6 +110,7 @@ func (c *Client) controller(ctx context.Context) (int32, error) {
 
 // NodeVersion is a node's release and feature levels.
 type NodeVersion struct {
+	// Chronik is true for every release, including 0.1.0, which does not report its release.
 	Chronik bool
 	// Release is nil if the node does not report one.
 	Release              *string

@@ -29,10 +29,6 @@ func (svc *GroupService) Rebalances(ctx context.Context, name string) (out *Reba
 		flights, err := extension.Do(ctx, svc.client.toNode(node), admincall.GroupWhy, []string{name})
 		switch {
 		case errors.Is(err, kerr.GroupIDNotFound), err == nil && len(flights) == 0:
-			// Kafka answers so for every classic group.
-			if chronik, err := svc.client.Cluster.RunsChronik(ctx); err == nil && !chronik {
-				return extension.NeedsChronik(admincall.GroupWhy.Name)
-			}
 			return fail(ErrNotFound, "group %q does not exist", name)
 		case err != nil:
 			return fmt.Errorf("node %d, the coordinator of group %q: %w", node, name, err)

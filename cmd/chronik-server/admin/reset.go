@@ -11,9 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// ResetsNotRecorded is ResetPlan.NoUndo on Apache Kafka.
-const ResetsNotRecorded = "the cluster does not record resets"
-
 // ResetPlan is a change of a group's offsets.
 type ResetPlan struct {
 	Group string `json:"group"`

@@ -45,7 +45,7 @@ func (svc *OffsetService) recordReset(ctx context.Context, plan *ResetPlan, chan
 	}
 	_, err := onAnyNode(ctx, svc.client, admincall.RecordReset, req)
 	if refusal, ok := errors.AsType[*extension.Error](err); ok && refusal.NotChronik {
-		return errors.New(ResetsNotRecorded)
+		return errors.New("the cluster does not record resets")
 	}
 	return cmp.Or(tooLarge, err)
 }

@@ -7,9 +7,6 @@ import (
 	"chronik/actors/node/health/remedy"
 )
 
-// These functions add a remedy to errors of the Kafka client, which any command can meet. They match texts, since the client
-// does not export all of these errors.
-
 // WithRemedy returns the text of an error, and on a second line the remedy if one is known.
 func WithRemedy(err error) string {
 	text := err.Error()
@@ -20,7 +17,8 @@ func WithRemedy(err error) string {
 	return text + "\nlog in as a user who may do this; `chronik-server acl why` shows the ACL that you lack"
 }
 
-// adviseUpgrade adds a remedy if the broker lacks a Kafka API, and is Chronik.
+// adviseUpgrade adds a remedy if the broker lacks a Kafka API, and is Chronik. It matches the text, since the Kafka client
+// does not export that error.
 func adviseUpgrade(err error, runsChronik func() (bool, error)) error {
 	if err == nil || !strings.Contains(err.Error(), "broker is too old") {
 		return err

@@ -2,6 +2,7 @@ package datacmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
+	"chronik/protocol/extension"
 	"chronik/protocol/lag"
 )
 
@@ -65,6 +67,11 @@ func groupWhy(r *command.Run) error {
 	history, err := command.Query(r, func(ctx context.Context) (*admin.Rebalances, error) {
 		return r.Client.Groups.Rebalances(ctx, r.CLI.Args().First())
 	})
+	if errors.Is(err, admin.ErrNotFound) { // Kafka answers so for every classic group
+		if chronik, err := command.Query(r, r.Client.Cluster.RunsChronik); err == nil && !chronik {
+			return extension.NeedsChronik("group why")
+		}
+	}
 	if err != nil {
 		return err
 	}

@@ -312,12 +312,9 @@ func applyOffsets(r *command.Run, plan *admin.ResetPlan, verb, past string, appl
 	if err != nil {
 		return err
 	}
-	switch {
-	case plan.Undoable:
+	if plan.Undoable {
 		r.Note("to revert: %s", r.Remedy(remedy.UndoReset.With(plan.Group)).Line())
-	case plan.NoUndo == admin.ResetsNotRecorded:
-		r.Note("this cannot be undone with --undo: %s", plan.NoUndo)
-	case plan.NoUndo != "":
+	} else if plan.NoUndo != "" {
 		r.Note("write down the old offsets; --undo cannot restore them: %s", plan.NoUndo)
 	}
 	return r.Show(struct {

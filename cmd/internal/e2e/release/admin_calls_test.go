@@ -43,19 +43,19 @@ func TestAdminCallsAcrossReleases(t *testing.T) {
 		n.Program = released
 		n.Restart(t)
 		c := e2e.CommandLine{T: t, Addrs: []string{n.Addr}}
-		expectUnsupported(c)
+		expectUnsupported(c, "older release; upgrade it")
 		c.Fails(1, "upgrade", "user logout app")
 	})
 }
 
 func TestKafkaDeclinesNewAdminCalls(t *testing.T) {
 	suite.Require(t, suite.Extended)
-	expectUnsupported(e2e.CommandLine{T: t, Addrs: []string{e2e.StartKafka(t, "512m").Addr}})
+	expectUnsupported(e2e.CommandLine{T: t, Addrs: []string{e2e.StartKafka(t, "512m").Addr}}, "needs Chronik")
 }
 
-func expectUnsupported(c e2e.CommandLine) {
+func expectUnsupported(c e2e.CommandLine, text string) {
 	_, err := extension.Do(e2e.Within(c.T), c.Client(), admincall.DetachStore, extension.None{})
-	if !errors.Is(err, kerr.UnsupportedVersion) || !strings.Contains(err.Error(), "not supported") {
+	if !errors.Is(err, kerr.UnsupportedVersion) || !strings.Contains(err.Error(), text) {
 		c.Errorf("got %v", err)
 	}
 }
