@@ -126,7 +126,8 @@ func (c CommandLine) CreateBackup() (p admincall.RestorePoint, stderr string) {
 }
 
 // declaration matches the lines on standard error that are no warnings.
-var declaration = regexp.MustCompile(`(?m)^(about to .* in cluster \S+ at \S+|to revert: .*|no match: .*|this cannot be undone.*)\n`)
+var declaration = regexp.MustCompile(`(?m)^(about to .* in cluster \S+ at \S+|to revert: .*|no match: .*|this cannot be undone.*|` +
+	`write down the old offsets;.*: the cluster does not record resets)\n`)
 
 // MachineChecks are the doctor's checks whose results depend on the test machine.
 const MachineChecks = "fsync,disk,descriptors"
