@@ -33,6 +33,9 @@ func (l *diskLimit) apply(now time.Duration, rate int64) int64 {
 	return l.rate
 }
 
+// hold keeps the next adjust from raising the limit.
+func (l *diskLimit) hold() { l.binding = false }
+
 // adjust lowers the limit by a third after a saturated period, and otherwise raises it slowly.
 func (l *diskLimit) adjust(now, length time.Duration, workRate int64, saturated bool) {
 	switch {

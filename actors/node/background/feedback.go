@@ -158,6 +158,9 @@ func (f *feedback) decide(p commits) (probe bool) {
 		margin := queueMargin
 		if f.slowsProducers() {
 			margin = slowedMargin
+			if p.mean()-usual > diskMargin { // otherwise the producers may simply have less to write
+				f.saturation.hold()
+			}
 		}
 		queued := p.mean()-usual > max(margin, usual/4)
 		f.queueing += (p.mean() - usual - f.queueing) / overloadPeriods

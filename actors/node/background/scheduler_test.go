@@ -247,3 +247,21 @@ func TestThrottle(t *testing.T) {
 		}
 	}
 }
+
+func TestLimitDoesNotRiseWhileProducersAreSlowed(t *testing.T) {
+	for delay, rises := range map[time.Duration]bool{0: true, slowedMargin / 2: false} {
+		m := newMachine(t, 0)
+		m.logged = 50 << 20 / 100
+		m.run()
+		limit := &m.feedback.saturation
+		limit.rate, limit.until = minRate, m.now+limitFor
+		m.feedback.logRate, m.feedback.open = 40<<20, commits{}
+		for end := m.now + time.Second; m.now < end; m.now += m.every {
+			m.Charge(m.now, Repair, MinPiece, 0, m.in)
+			m.Committed(m.now, m.alone+delay, 40<<20/100)
+		}
+		if (limit.rate > minRate) != rises {
+			t.Errorf("commits take %v longer, and the limit is %d", delay, limit.rate)
+		}
+	}
+}
