@@ -139,6 +139,31 @@ func TestPressure(t *testing.T) {
 	}
 }
 
+func TestOnlyIdleGroupsAreAskedEarly(t *testing.T) {
+	o := small()
+	o.Files = UsualFiles
+	l, _ := mustOpen(t, memfs.NewMem(), o)
+	defer func() { _ = l.Close() }()
+	next := Index(1)
+	expectAt := func(files int, want ...Pin) {
+		t.Helper()
+		for ; len(l.files) < files; next++ {
+			mustCommit(t, l, Write{Group: 7, Entries: entriesOf(1, next, next, 1500), Release: &Position{next, 1}})
+		}
+		if got := l.IdlePins(); !slices.Equal(got, want) {
+			t.Errorf("%d files: got %v, want %v", files, got, want)
+		}
+	}
+	mustCommit(t, l, Write{Group: 5, Entries: entriesOf(1, 1, 1, 10)}, Write{Group: 6, Entries: entriesOf(1, 1, 1, 10)})
+	expectAt(2)
+	expectAt(3, Pin{5, 1}, Pin{6, 1})
+	mustCommit(t, l, Write{Group: 6, Entries: entriesOf(1, 2, 2, 10)})
+	expectAt(3)
+	mustCommit(t, l, Write{Group: 6, Release: &Position{2, 1}})
+	expectAt(UsualFiles/2, Pin{5, 1})
+	expectAt(UsualFiles/2 + 1)
+}
+
 // TestManyPin checks that the entries of many groups that pin a file are rewritten in few rounds, since all
 // others wait meanwhile.
 func TestManyPin(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"sort"
 	"syscall"
 
@@ -201,6 +202,26 @@ func (l *Log) Pinned() []Pin {
 	if len(l.files) <= l.maxFiles()/2 && (len(l.files) == 1 || !l.purges(l.files[0])) {
 		return nil
 	}
+	return l.oldestPins()
+}
+
+// IdlePins returns the groups that hold the oldest file of a growing ring, if none of them has entries in a later file.
+// Waiting for Pinned would hardly make their flushes larger, and each further file has to be filled with zeros.
+func (l *Log) IdlePins() []Pin {
+	growing := len(l.files)+len(l.free) <= l.maxFiles()/2
+	if !growing || len(l.files) < 3 || l.writtenOnce() { // with two files, the newer one may have only just begun
+		return nil
+	}
+	pins := l.oldestPins()
+	for _, p := range pins {
+		if slices.ContainsFunc(l.groups[p.Group].spans, func(s span) bool { return s.gen != l.files[0].Gen }) {
+			return nil
+		}
+	}
+	return pins
+}
+
+func (l *Log) oldestPins() []Pin {
 	oldest := l.files[0].Gen
 	var pins []Pin
 	for id, g := range l.groups {

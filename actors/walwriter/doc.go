@@ -19,7 +19,8 @@
 //     filled only for as long as the load is light.
 //
 //   - When the ring of files is nearly used up, the writer asks the groups that hold the oldest file to
-//     move on (ReleaseLog, through the View).
+//     move on (ReleaseLog, through the View). On a saturated disk it asks idle groups sooner, so that files are
+//     recycled instead of created.
 //
 //   - DiskState tells the broker when the disk is full.
 //

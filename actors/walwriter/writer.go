@@ -397,7 +397,11 @@ func (w *Writer) tick(ctx actor.Context) {
 
 // askRelease asks the groups that hold the oldest file to release it.
 func (w *Writer) askRelease(ctx actor.Context) {
-	for _, p := range w.log.Pinned() {
+	pins := w.log.Pinned()
+	if pins == nil && w.node.Background.Saturated(w.node.Env.Clock.Monotonic()) { // new files would slow producers
+		pins = w.log.IdlePins()
+	}
+	for _, p := range pins {
 		pid := w.node.View.Replica(p.Group)
 		if p.Group == wal.MetaGroup {
 			pid = w.node.Metadata()
