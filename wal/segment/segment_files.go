@@ -20,9 +20,8 @@ const descriptorsInRound, descriptorsWhileOpen = 5, 3
 // MaxRound returns for how many groups AppendAll has descriptors.
 func (s *Segments) MaxRound() int { return max(vfs.SegmentDescriptors(s.fs)/2/descriptorsInRound, 1) }
 
-// keepOpen closes the files that were opened first if too many groups have open ones. All files must be
-// synced.
-func (s *Segments) keepOpen(round []*appending) {
+// keepOpen closes the files that were opened first if too many groups have open ones.
+func (s *Segments) keepOpen(round []*appending) error {
 	for _, x := range round {
 		if x != nil && !x.p.stays {
 			x.p.stays = true
@@ -31,9 +30,12 @@ func (s *Segments) keepOpen(round []*appending) {
 	}
 	most := min(mostOpen, vfs.SegmentDescriptors(s.fs)/2/descriptorsWhileOpen)
 	for ; len(s.open) > most; s.open = s.open[1:] {
-		s.open[0].closeFiles()
+		if err := s.open[0].leaveFiles(s.fs); err != nil {
+			return err
+		}
 		s.open[0].stays = false
 	}
+	return nil
 }
 
 // openFiles opens the files of the segment that is appended to.
@@ -136,8 +138,21 @@ func (p *partition) synced() {
 
 // leaveFiles syncs and closes the files of the open segment.
 func (p *partition) leaveFiles(fsys vfs.FS) error {
-	if err := vfs.SyncAll(fsys, p.unsynced()); err != nil {
+	err := vfs.SyncAll(fsys, p.unsynced())
+	if err != nil && p.held != nil { // fatal even if it is ENOSPC, since earlier pieces may be lost
+		return errors.New("syncing copied batches: " + err.Error())
+	}
+	if err != nil {
 		return err
+	}
+	p.closeFiles()
+	return nil
+}
+
+// releaseFiles closes the files after a failed write. It first syncs those of a copy, whose earlier pieces stay valid.
+func (p *partition) releaseFiles(fsys vfs.FS) error {
+	if p.held != nil {
+		return p.leaveFiles(fsys)
 	}
 	p.closeFiles()
 	return nil

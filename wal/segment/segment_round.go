@@ -30,6 +30,8 @@ type appending struct {
 	promise bool // replace the manifest
 	dropped []SegmentInfo
 	entries []SegmentEntry // with a location only for batches that stay in the log's files
+
+	unsynced bool // the sync is left to a later round
 }
 
 // file returns the name of the file to replace once the data is synced: the manifest, copyName, or "" for
@@ -50,7 +52,8 @@ func (x *appending) file() string {
 // it may be tried again. err is fatal for the process.
 //
 // With hurry, it writes for several groups at the same time. A device serves those most who have most in its
-// queue: segments then keep up with a busy log, whose syncs take longer.
+// queue: segments then keep up with a busy log, whose syncs take longer. A piece of a copy without a Checkpoint is
+// then synced with a later one, since a start would discard it anyway.
 func (s *Segments) AppendAll(as []SegmentAppend, hurry bool) (res []SegmentResult, errs []error, err error) {
 	if err := s.keepReserve(); err != nil { // before the appends take the room
 		return nil, nil, err
@@ -103,10 +106,12 @@ func (s *Segments) appendRound(as []SegmentAppend, hurry bool) (res []SegmentRes
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := s.settle(round, errs); err != nil {
+	if err := s.settle(round, errs, hurry); err != nil {
 		return nil, nil, err
 	}
-	s.keepOpen(round)
+	if err := s.keepOpen(round); err != nil {
+		return nil, nil, err
+	}
 	for i, x := range round {
 		if x == nil || errs[i] != nil || !x.promise {
 			continue
@@ -275,8 +280,7 @@ func (x *appending) write(fsys vfs.FS, a *SegmentAppend) (err error) {
 			aborted = aborted[n:]
 		}
 		if err != nil {
-			p.closeFiles()
-			return err
+			return cmp.Or(p.releaseFiles(fsys), err)
 		}
 		from = to + 1
 	}
@@ -415,7 +419,7 @@ func (s *Segments) manifest(x *appending, name string) (vfs.File, error) {
 // journal, however many groups there are: first the written bytes and, beside the old manifests, the new
 // ones; then the renames that put these into force. A manifest without its bytes is never in force, since
 // the rename comes after their sync.
-func (s *Segments) settle(round []*appending, errs []error) error {
+func (s *Segments) settle(round []*appending, errs []error, hurry bool) error {
 	var files, manifests []vfs.File
 	var dirs, names []string
 	var groups []*partition
@@ -428,10 +432,15 @@ func (s *Segments) settle(round []*appending, errs []error) error {
 		if x == nil {
 			continue
 		}
-		files, groups = append(files, x.p.unsynced()...), append(groups, x.p)
 		s.stampSealed(&x.next)
 		s.storeSummaries(&x.next)
 		name := x.file()
+		logAndIndexOnly := x.p.txn == nil && x.p.ref == nil // other files do not stay open
+		if hurry && name == "" && logAndIndexOnly {
+			x.unsynced = true
+			continue
+		}
+		files, groups = append(files, x.p.unsynced()...), append(groups, x.p)
 		if name == "" {
 			continue
 		}
@@ -459,7 +468,7 @@ func (s *Segments) settle(round []*appending, errs []error) error {
 	}
 	failpoint.Here(failpoint.ManifestsWritten)
 	for i, x := range round {
-		if x == nil {
+		if x == nil || x.unsynced {
 			continue
 		}
 		x.p.synced()

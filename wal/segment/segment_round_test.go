@@ -2,6 +2,8 @@ package segment
 
 import (
 	"errors"
+	"maps"
+	"math/rand/v2"
 	"reflect"
 	"strings"
 	"syscall"
@@ -9,6 +11,7 @@ import (
 
 	"chronik/wal"
 	"chronik/wal/vfs"
+	"chronik/wal/vfs/memfs"
 )
 
 // cramped is the real disk, on which only the first batch of a write fits into the files whose names begin with dir.
@@ -110,4 +113,48 @@ func TestHurryOnFullDisk(t *testing.T) {
 	}
 	s.Close()
 	haveAll(t, feeds)
+}
+
+// TestHurriedPieceIsSyncedLater: a piece of a copy takes no sync of its own, yet is durable when the copy ends.
+func TestHurriedPieceIsSyncedLater(t *testing.T) {
+	for _, between := range []string{"nothing", "other groups", "failed write", "failed sync"} {
+		t.Run(between, func(t *testing.T) {
+			mem := memfs.NewMem()
+			disk := vfs.NewFaults(mem)
+			s, f := openSegments(t, disk), newFeed(2)
+			piece := f.append(f.batch(3))
+			end, want := f.append(), maps.Clone(f.batches)
+			piece.Hold, piece.Checkpoint = true, nil
+			before := disk.Count(vfs.OpSync)
+			_, errs, err := s.AppendAll([]SegmentAppend{piece}, true)
+			if syncs := disk.Count(vfs.OpSync) - before; err != nil || errs[0] != nil || syncs > 0 {
+				t.Fatalf("%d syncs: %v, %v", syncs, err, errs)
+			}
+			switch between {
+			case "other groups": // they take its descriptors
+				for g := range wal.GroupID(mostOpen) {
+					other := newFeed(g + 3)
+					mustAppend(t, s, other.append(other.batch(1)))
+				}
+			case "failed write":
+				disk.Add(vfs.Fault{Op: vfs.OpWrite, Times: 1, Err: syscall.ENOSPC})
+				if _, err := s.Append(f.append(f.batch(1))); !errors.Is(err, syscall.ENOSPC) {
+					t.Fatal(err)
+				}
+			case "failed sync": // when the segment rolls
+				disk.Add(vfs.Fault{Op: vfs.OpSync, Times: 1, Err: syscall.ENOSPC})
+				rolls := f.append(f.other(true), f.batch(1))
+				if _, _, err := s.AppendAll([]SegmentAppend{rolls}, true); err == nil {
+					t.Fatal("the error is not fatal")
+				}
+				return
+			}
+			mustAppend(t, s, end)
+			crashed := mem.Crash(rand.New(rand.NewPCG(1, 0)), 0)
+			got, err := readGroup(crashed, 2, openSegments(t, crashed).Groups()[2])
+			if err != nil || !reflect.DeepEqual(got, want) {
+				t.Errorf("%d batches after a power cut: %v", len(got), err)
+			}
+		})
+	}
 }
