@@ -156,7 +156,9 @@ func (p *partition) filePending(st *SegmentState) error {
 	}
 	seg, pending := &st.Segments[len(st.Segments)-1], pendingRows{place: place}
 	if seg.filedRows() == 0 { // the open files, if any, are those of the segment before
-		p.closeFiles()
+		if err := p.releaseFiles(p.fs); err != nil {
+			return err
+		}
 	}
 	if err := p.openFiles(p.fs, *seg); err != nil {
 		return err

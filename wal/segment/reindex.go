@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -218,8 +219,7 @@ func (p *partition) putIndex(fsys vfs.FS, i int, x *IndexRestore) error {
 	next := p.state
 	next.Segments = slices.Clone(next.Segments) // replicas still use the old slice
 	if err := p.filePending(&next); err != nil {
-		p.closeFiles()
-		return err
+		return cmp.Or(p.releaseFiles(fsys), err)
 	}
 	// The writer has to open the new file.
 	if err := errors.Join(p.leaveFiles(fsys), syncNames(fsys, p)); err != nil {

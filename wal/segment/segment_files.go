@@ -149,7 +149,7 @@ func (p *partition) leaveFiles(fsys vfs.FS) error {
 	return nil
 }
 
-// releaseFiles closes the files after a failed write. It first syncs those of a copy, whose earlier pieces stay valid.
+// releaseFiles closes the files. It first syncs those of a copy, whose earlier pieces may be unsynced.
 func (p *partition) releaseFiles(fsys vfs.FS) error {
 	if p.held != nil {
 		return p.leaveFiles(fsys)

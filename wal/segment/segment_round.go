@@ -266,8 +266,7 @@ func (x *appending) write(fsys vfs.FS, a *SegmentAppend) (err error) {
 		skipped, x.next.Segments = x.next.Segments, nil
 	}
 	if err = p.filePending(&x.next); err != nil {
-		p.closeFiles()
-		return err
+		return cmp.Or(p.releaseFiles(fsys), err)
 	}
 	for from := 0; from < len(a.Entries); {
 		to := from
