@@ -158,8 +158,10 @@ func (f *feedback) decide(p commits) (probe bool) {
 		margin := queueMargin
 		if f.slowsProducers() {
 			margin = slowedMargin
-			if p.mean()-usual > diskMargin { // otherwise the producers may simply have less to write
+			// Without slower commits, a lower rate may only mean less load.
+			if p.mean()-usual > max(diskMargin, usual/16) {
 				f.saturation.hold()
+				every = probeEvery
 			}
 		}
 		queued := p.mean()-usual > max(margin, usual/4)
