@@ -31,7 +31,7 @@ tasks:
     cmds: [go run ./cmd/chronik-server]
 
   test:
-    desc: the tests that need only Go
+    desc: the quick tests without the tag e2e
     cmds: [go test ./...]
 
   lint:

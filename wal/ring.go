@@ -205,8 +205,8 @@ func (l *Log) Pinned() []Pin {
 	return l.oldestPins()
 }
 
-// IdlePins returns the groups that hold the oldest file of a growing ring, if none of them has entries in a later file.
-// Waiting for Pinned would hardly make their flushes larger, and each further file has to be filled with zeros.
+// IdlePins returns the groups that hold the oldest file of a growing ring, or nil if any of them has entries in a later
+// file. Idle groups lose nothing by an early flush, and it saves filling further files with zeros.
 func (l *Log) IdlePins() []Pin {
 	growing := len(l.files)+len(l.free) <= l.maxFiles()/2
 	if !growing || len(l.files) < 3 || l.writtenOnce() { // with two files, the newer one may have only just begun

@@ -55,6 +55,7 @@ var subjects = []subject{
 	{name: "go", parts: 1, list: scripts(
 		// The README's commands, with Go's default flags.
 		job{name: "readme", alone: true, script: otherGo() + `GOBIN=$BUILT go install ./cmd/chronik-server; go test ./...`},
+		job{name: "whole-nodes", alone: true, script: otherGo() + `go test -tags e2e $(go list -tags e2e ./... | grep -v /e2e)`},
 		job{name: "released-json", alone: true, script: otherGo() + `go build -o "$BUILT/server" ./cmd/chronik-server
 			. .ci/env
 			GOTOOLCHAIN=local CHRONIK_BINARY=$BUILT/server CHRONIK_SUITE=quick,integration ` + e2eTest + `./cmd/internal/e2e/release \

@@ -1,6 +1,6 @@
 // Package suite decides which tests run. It imports nothing of the project, so every package's tests can use it.
 //
-// A test that needs only Go and is short runs in a plain `go test ./...`. A test that needs an outside client,
+// A test that needs only Go and is short runs unless its build tags exclude it. A test that needs an outside client,
 // root or a long time names its suite with Require, and runs only if CHRONIK_SUITE lists that suite:
 //
 //	CHRONIK_SUITE=integration go test -tags e2e ./cmd/internal/e2e/...

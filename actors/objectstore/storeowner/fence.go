@@ -38,13 +38,13 @@ type fence struct {
 	// founder is true if the prefix was unused when this process started, so that no copy needs anything in it.
 	founder bool
 
-	ownership ownership
-	judged    cluster.Fence // the fence state at the end of the last check
-	level     cluster.FeatureLevel
-	due       time.Duration // time of the next check
-	ownedAt   time.Duration // time of the last listing without a rival
-	renewAt   time.Duration
-	retry     ask.Backoff
+	ownership   ownership
+	judged      cluster.Fence // the fence state at the end of the last check
+	level       cluster.FeatureLevel
+	due         time.Duration // time of the next check
+	unrivaledAt time.Duration // time of the last listing without a rival
+	renewAt     time.Duration
+	retry       ask.Backoff
 }
 
 // Receive implements actor.Actor.
@@ -146,7 +146,7 @@ func (f *fence) judge(l *listed) {
 	state, records := im.Fence(), im.AtLeast(cluster.Level4)
 	own, rival := l.epochs(state)
 	if rival == 0 { // an owner that cannot store its next claim, as in a full bucket, is still the incumbent
-		f.ownedAt = l.at
+		f.unrivaledAt = l.at
 	}
 	switch {
 	case rival > 0 && records && f.incumbent(state, rival):
@@ -180,7 +180,7 @@ func (f *fence) judge(l *listed) {
 // incumbent reports whether a rival has started from a snapshot of this cluster while this process owned the prefix. A
 // deliberate takeover does not count; it is recognized by its large jump in epochs.
 func (f *fence) incumbent(state cluster.Fence, rival uint64) bool {
-	return f.ownership.owns && !state.Detached && f.now()-f.ownedAt <= 3*f.interval() &&
+	return f.ownership.owns && !state.Detached && f.now()-f.unrivaledAt <= 3*f.interval() &&
 		rival < state.Newest().Epoch+cluster.TakeoverEpochs/2
 }
 

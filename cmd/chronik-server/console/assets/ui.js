@@ -291,7 +291,8 @@ export function form(content, buttons, submit) {
 
 /**
  * A form in a dialog, which closes when submit(values) succeeds. To open another page or dialog, submit returns a function that
- * does so. It is not called if the user has closed the dialog or left the page meanwhile.
+ * does so. It is not called if the user has closed the dialog or left the page meanwhile. Results that must not be lost, such
+ * as a new password, open directly.
  */
 export function ask(title, verb, content, submit, style = 'primary') {
   const buttons = [button('Cancel', () => dialog.close()), h(`button.${style}`, {type: 'submit'}, verb)];

@@ -16,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"chronik/actors/actortest/suite"
 	"chronik/cmd/internal/e2e"
 	"chronik/cmd/internal/history"
 )
@@ -187,6 +188,7 @@ func (a *application) collect(t *testing.T) {
 }
 
 func TestSendsAreJudgedInTheOrderOfSending(t *testing.T) {
+	suite.Require(t, suite.Quick)
 	for output, reordered := range map[string]bool{
 		"sent 0 1 13 0,sent 0 0 10 0,read 0 0 10,read 0 1 13": false,
 		"sent 0 1 10 0,sent 0 0 13 0,read 0 0 13,read 0 1 10": true,
