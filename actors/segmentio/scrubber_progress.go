@@ -1,8 +1,10 @@
 package segmentio
 
 import (
+	"errors"
 	"fmt"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -127,10 +129,15 @@ func (s *Scrubber) endPass(ctx actor.Context) {
 	s.node.Tasks.End(background.ScrubTask)
 }
 
-// saveCursor is the segment writer's part of a scrub. A failure only makes a restart repeat more.
+// saveCursor is the segment writer's part of a scrub. A failure only makes a restart repeat more, except for an I/O
+// error: a failed sync, as of the segments' directory, is never retried.
 func (w *Writer) saveCursor(c segment.ScrubCursor) {
 	w.checkLevel()
 	err := w.segments.SaveScrubCursor(c)
+	if errors.Is(err, syscall.EIO) {
+		w.fail(err)
+		return
+	}
 	if err != nil && !w.unsaved {
 		w.node.Env.Log.Warn("cannot save the scrub cursor", "error", err)
 	}
