@@ -102,7 +102,10 @@ func (g *Group) peerChanged(m *message.PeerChanged) {
 	if !g.concerns(m.Replica) {
 		return
 	}
-	if g.Leading() || g.role.Leader == 0 || m.Replica == g.role.Leader.Registration() {
+	// A new link to the leader does not wake a follower. The report may come after the leader's last heartbeat, and the
+	// follower would then tick for a whole idle election timeout.
+	lostLeader := !m.Up && m.Replica == g.role.Leader.Registration()
+	if g.Leading() || g.role.Leader == 0 || lostLeader {
 		g.Wake()
 	}
 	if g.Leading() {
@@ -121,7 +124,7 @@ func (g *Group) peerChanged(m *message.PeerChanged) {
 	}
 	g.unreachable(m.Replica)
 	g.diverged.leaderLeft(m.Replica)
-	if m.Replica == g.role.Leader.Registration() && !g.Leading() && !m.Restored {
+	if lostLeader && !g.Leading() && !m.Restored {
 		g.rn.ForgetLeader()
 		g.tries, g.pause = deathTries, g.rank(m.Replica)
 		if g.campaignIn = g.pause; g.campaignIn == 0 {

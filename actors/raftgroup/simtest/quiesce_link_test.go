@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"chronik/actors/message"
 	"chronik/wal"
 )
 
@@ -32,6 +33,19 @@ func TestLinkComesUpWhileQuiescing(t *testing.T) {
 			if m.Msg.GetType() == pb.MsgHeartbeat && m.Msg.GetCommit() > end {
 				t.Errorf("up after %d look-ups: commit index %d for a log that ends at %d", upAfter, m.Msg.GetCommit(), end)
 			}
+		}
+	}
+}
+
+// A resting replica learns of link changes late, so the leader's last heartbeat may overtake the report of the link that
+// carried it. No heartbeat would follow to quiesce the follower again. If the link was lost, the leader may have restarted.
+func TestLateLinkReportWakesFollowerOnlyAfterLoss(t *testing.T) {
+	for _, m := range []*message.PeerChanged{{Replica: 1, Up: true}, {Replica: 1, Restored: true}, {Replica: 1}} {
+		w, _ := rest(t)
+		c := w.sites[2]
+		c.send(m)
+		if quiesced := c.owner.g.Quiesced(); quiesced != m.Up {
+			t.Errorf("quiesced %v after %+v", quiesced, *m)
 		}
 	}
 }
