@@ -45,7 +45,7 @@ var gate = []mutant{
 		"		if p.acks == -1 {\n			ok =", "		if p.acks < -1 {\n			ok =", nil},
 	{"S16", "a damaged batch is served from a segment", "wal/segment/reader.go",
 		"			if crc32.Checksum(b, castagnoli) != row.crc {\n				return nil, s.mismatch(&row)\n			}\n			out = append(out, b)",
-		"		out = append(out, b)", nil},
+		"\t\t\t_ = crc32.Size\n\t\t\tout = append(out, b)", nil},
 	{"S17", "scrubbing tells nobody what it finds", "actors/segmentio/scrubber.go",
 		"	s.damaged.Inc()\n	report(ctx, s.node, s.group, damage)\n", "	s.damaged.Inc()\n", nil},
 	{"S14", "a replica that was dismissed and comes again is the same voter to Raft", "actors/metadata/reassign.go",
