@@ -134,6 +134,13 @@ func (c *collector) postpone(gens []uint64, until time.Duration) {
 	}
 }
 
+// retryNow makes the failed drains due, since a repair may have removed their cause.
+func (c *collector) retryNow() {
+	for gen := range c.retry {
+		c.retry[gen] = 0
+	}
+}
+
 // drainStep copies and syncs a bounded amount of batches. After an error the drain's position is unchanged.
 func (s *Segments) drainStep(d *drain) error {
 	step := d.todo[:min(len(d.todo), foldsAtOnce, s.MaxRound())]

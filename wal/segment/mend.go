@@ -98,6 +98,7 @@ func (s *Segments) Mend(m *Mend) (why string, err error) {
 			}
 		}
 	}
+	s.collector.retryNow()
 	if err := vfs.SyncAll(s.fs, []vfs.File{log, idx}); err != nil || seg.place == nil {
 		return "", err
 	}

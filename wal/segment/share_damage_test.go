@@ -93,7 +93,7 @@ func TestDrainKeepsWhatItCannotFind(t *testing.T) {
 }
 
 func drainWithCorruptRef(t *testing.T, bitsOf func(row []byte) []byte) {
-	n, disk, _ := sealed(t)
+	n, disk, entries := sealed(t)
 	refs := "data/segments/2/" + refName(0, 0)
 	bits := bitsOf(disktest.Read(t, disk, refs)[5*refSize:][:refSize])
 	flip := func() {
@@ -119,6 +119,15 @@ func drainWithCorruptRef(t *testing.T, bitsOf func(row []byte) []byte) {
 	}
 	if kept := filesEnding(disk, ".data"); len(kept) > 2 {
 		t.Errorf("one damaged reference keeps %v", kept)
+	}
+
+	flip()
+	if why, err := n.segs.Mend(&Mend{Group: 2, Entries: entries}); why != "" || err != nil {
+		t.Fatal(why, err)
+	}
+	disktest.Must(t, n.collect())
+	if stuck := n.segs.Status(n.now).Stuck; len(stuck) > 0 {
+		t.Errorf("after the repair, %v still wait for a retry", stuck)
 	}
 }
 
