@@ -157,6 +157,9 @@ func (o *operator) expectFinding(s *site, name string, offset int64) string {
 			if kind.Kind == health.DiskFull.Info().Name && s.servesUncommitted(name, offset) {
 				return "a transaction cannot end on a full disk"
 			}
+			if kind.Kind == health.DiskFull.Info().Name && s.endUnknownAt(name, offset) {
+				return "a new leader cannot commit its log to full disks"
+			}
 			for _, c := range kind.First {
 				if kind.Severity == health.Critical && c.Advice != "" && s.explains(c, name) {
 					return c.Problem
@@ -180,6 +183,13 @@ func (s *site) explains(c health.Condition, name string) bool {
 func (s *site) servesUncommitted(topic string, offset int64) bool {
 	resp, ok := s.once(s.leaderAddr(topic)(), fetchFrom(topic, offset, 500)).(*kmsg.FetchResponse)
 	return ok && len(resp.Topics[0].Partitions[0].RecordBatches) > 0
+}
+
+// endUnknownAt reports whether the leader serves everything below an offset, but cannot yet tell whether more is committed.
+func (s *site) endUnknownAt(topic string, offset int64) bool {
+	_, known := s.tryListOffset(topic, latestOffset)
+	resp, ok := s.once(s.leaderAddr(topic)(), fetchFrom(topic, offset, 500)).(*kmsg.FetchResponse)
+	return ok && !known && resp.Topics[0].Partitions[0].HighWatermark == offset
 }
 
 // reports asks the nodes for their health, as `cluster doctor` does.
