@@ -98,7 +98,9 @@ func (s *Segments) Mend(m *Mend) (why string, err error) {
 			}
 		}
 	}
-	s.collector.retryNow()
+	if m.At+int64(len(rows)) == seg.Rows { // a repair that keeps failing halfway must not defeat the backoff
+		s.collector.retryNow()
+	}
 	if err := vfs.SyncAll(s.fs, []vfs.File{log, idx}); err != nil || seg.place == nil {
 		return "", err
 	}

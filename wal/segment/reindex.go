@@ -115,9 +115,6 @@ func (s *Segments) StepIndex(x *IndexRestore) (n int, done bool, why string, err
 	}
 	n, done, err = p.stepIndex(s.fs, i, x)
 	s.set(p, p.state)
-	if done {
-		s.collector.retryNow()
-	}
 	if errors.Is(err, syscall.ENOSPC) {
 		return n, false, "not enough disk space", nil
 	}

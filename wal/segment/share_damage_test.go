@@ -122,12 +122,14 @@ func drainWithCorruptRef(t *testing.T, bitsOf func(row []byte) []byte) {
 	}
 
 	flip()
-	if why, err := n.segs.Mend(&Mend{Group: 2, Entries: entries}); why != "" || err != nil {
-		t.Fatal(why, err)
-	}
-	disktest.Must(t, n.collect())
-	if stuck := n.segs.Status(n.now).Stuck; len(stuck) > 0 {
-		t.Errorf("after the repair, %v still wait for a retry", stuck)
+	for _, repaired := range []int{1, len(entries)} {
+		if why, err := n.segs.Mend(&Mend{Group: 2, Entries: entries[:repaired]}); why != "" || err != nil {
+			t.Fatal(why, err)
+		}
+		disktest.Must(t, n.collect())
+		if stuck := n.segs.Status(n.now).Stuck; (len(stuck) == 0) != (repaired == len(entries)) {
+			t.Errorf("with %d of %d entries repaired, %v wait for a retry", repaired, len(entries), stuck)
+		}
 	}
 }
 
