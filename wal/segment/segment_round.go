@@ -31,7 +31,7 @@ type appending struct {
 	dropped []SegmentInfo
 	entries []SegmentEntry // with a location only for batches that stay in the log's files
 
-	unsynced bool // the sync is left to a later round
+	syncDeferred bool // to a later round
 }
 
 // file returns the name of the file to replace once the data is synced: the manifest, copyName, or "" for
@@ -436,7 +436,7 @@ func (s *Segments) settle(round []*appending, errs []error, hurry bool) error {
 		name := x.file()
 		logAndIndexOnly := x.p.txn == nil && x.p.ref == nil // other files do not stay open
 		if hurry && name == "" && logAndIndexOnly {
-			x.unsynced = true
+			x.syncDeferred = true
 			continue
 		}
 		files, groups = append(files, x.p.unsynced()...), append(groups, x.p)
@@ -467,7 +467,7 @@ func (s *Segments) settle(round []*appending, errs []error, hurry bool) error {
 	}
 	failpoint.Here(failpoint.ManifestsWritten)
 	for i, x := range round {
-		if x == nil || x.unsynced {
+		if x == nil || x.syncDeferred {
 			continue
 		}
 		x.p.synced()
