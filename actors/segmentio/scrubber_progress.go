@@ -1,10 +1,8 @@
 package segmentio
 
 import (
-	"errors"
 	"fmt"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -129,17 +127,16 @@ func (s *Scrubber) endPass(ctx actor.Context) {
 	s.node.Tasks.End(background.ScrubTask)
 }
 
-// saveCursor is the segment writer's part of a scrub. A failure only makes a restart repeat more, except for an I/O
-// error: a failed sync, as of the segments' directory, is never retried.
+// saveCursor is the segment writer's part of a scrub. An unsaved cursor only makes a restart repeat more.
 func (w *Writer) saveCursor(c segment.ScrubCursor) {
 	w.checkLevel()
-	err := w.segments.SaveScrubCursor(c)
-	if errors.Is(err, syscall.EIO) {
-		w.fail(err)
+	why, err := w.segments.SaveScrubCursor(c)
+	if err != nil {
+		w.fail(fmt.Errorf("syncing the scrub cursor: %w", err))
 		return
 	}
-	if err != nil && !w.unsaved {
-		w.node.Env.Log.Warn("cannot save the scrub cursor", "error", err)
+	if why != "" && !w.unsaved {
+		w.node.Env.Log.Warn("cannot save the scrub cursor", "error", why)
 	}
-	w.unsaved = err != nil
+	w.unsaved = why != ""
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"syscall"
 	"time"
 
 	"chronik/wal"
@@ -86,9 +87,10 @@ func (r *SegmentReader) ScrubCursor() (ScrubCursor, error) {
 }
 
 // SaveScrubCursor overwrites the cursor in place, which also works on a full disk. It does nothing before RecordProgress.
-func (s *Segments) SaveScrubCursor(c ScrubCursor) error {
+// If why is not empty, it says why the cursor was not saved. An error is a failed sync, which is fatal for the process.
+func (s *Segments) SaveScrubCursor(c ScrubCursor) (why string, err error) {
 	if !s.progress {
-		return nil
+		return "", nil
 	}
 	name := path.Join(s.dir, scrubName)
 	f, err := s.fs.Open(name)
@@ -97,12 +99,18 @@ func (s *Segments) SaveScrubCursor(c ScrubCursor) error {
 		f, err = s.fs.Create(name)
 	}
 	if err != nil {
-		return err
+		return err.Error(), nil
 	}
-	_, err = f.WriteAt(c.encode(), 0)
-	err = errors.Join(err, f.Datasync(), f.Close())
+	defer func() { _ = f.Close() }() // the write is synced, or does not count
+	if _, err := f.WriteAt(c.encode(), 0); err != nil {
+		return err.Error(), nil
+	}
+	err = f.Datasync()
 	if err == nil && created {
 		err = s.fs.SyncDir(s.dir)
 	}
-	return err
+	if errors.Is(err, syscall.ENOSPC) {
+		return err.Error(), nil
+	}
+	return "", err
 }
