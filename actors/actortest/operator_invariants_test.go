@@ -157,7 +157,7 @@ func (o *operator) expectFinding(s *site, name string, offset int64) string {
 			if kind.Kind == health.DiskFull.Info().Name && s.servesUncommitted(name, offset) {
 				return "a transaction cannot end on a full disk"
 			}
-			if kind.Kind == health.DiskFull.Info().Name && s.endUnknownAt(name, offset) {
+			if kind.Kind == health.DiskFull.Info().Name && s.onlyEndUnknown(name, offset) {
 				return "a new leader cannot commit its log to full disks"
 			}
 			for _, c := range kind.First {
@@ -185,11 +185,19 @@ func (s *site) servesUncommitted(topic string, offset int64) bool {
 	return ok && len(resp.Topics[0].Partitions[0].RecordBatches) > 0
 }
 
-// endUnknownAt reports whether the leader serves everything below an offset, but cannot yet tell whether more is committed.
-func (s *site) endUnknownAt(topic string, offset int64) bool {
-	_, known := s.tryListOffset(topic, latestOffset)
-	resp, ok := s.once(s.leaderAddr(topic)(), fetchFrom(topic, offset, 500)).(*kmsg.FetchResponse)
-	return ok && !known && resp.Topics[0].Partitions[0].HighWatermark == offset
+// onlyEndUnknown reports whether every acknowledged record lies below an offset, and the leader serves up to that offset
+// but cannot yet tell whether more is committed.
+func (s *site) onlyEndUnknown(topic string, offset int64) bool {
+	if slices.ContainsFunc(s.topics[topic].records, func(r ackedRecord) bool { return r.offset >= offset }) {
+		return false
+	}
+	end, listed := s.askOffset(topic, latestOffset)
+	resp, fetched := s.once(s.leaderAddr(topic)(), fetchFrom(topic, offset, 500)).(*kmsg.FetchResponse)
+	if !listed || !fetched {
+		return false
+	}
+	p := &resp.Topics[0].Partitions[0]
+	return kerror.Code(end.ErrorCode) == kerror.OffsetNotAvailable && p.ErrorCode == 0 && p.HighWatermark == offset
 }
 
 // reports asks the nodes for their health, as `cluster doctor` does.

@@ -77,14 +77,19 @@ func (s *site) alter(topic string, configs ...string) {
 // The special timestamps of ListOffsets.
 const latestOffset, earliestOffset, earliestLocalOffset = -1, -2, -4
 
-func (s *site) tryListOffset(topic string, which int64) (offset int64, ok bool) {
+func (s *site) askOffset(topic string, which int64) (answer kmsg.ListOffsetsResponseTopicPartition, ok bool) {
 	req := &kmsg.ListOffsetsRequest{Version: 9, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{Topic: topic,
 		Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Timestamp: which, CurrentLeaderEpoch: -1}}}}}
 	resp, ok := s.once(s.leaderAddr(topic)(), req).(*kmsg.ListOffsetsResponse)
 	if !ok {
-		return 0, false
+		return answer, false
 	}
-	return resp.Topics[0].Partitions[0].Offset, resp.Topics[0].Partitions[0].ErrorCode == 0
+	return resp.Topics[0].Partitions[0], true
+}
+
+func (s *site) tryListOffset(topic string, which int64) (offset int64, ok bool) {
+	answer, ok := s.askOffset(topic, which)
+	return answer.Offset, ok && answer.ErrorCode == 0
 }
 
 func (s *site) listOffset(topic string, which int64) (offset int64) {
