@@ -83,7 +83,7 @@ func explain(ctx context.Context, to kmsg.Requestor, name string, e *Error) {
 	case !answered || resp.ErrorCode != 0:
 	case !IsChronik(resp):
 		e.Unknown, e.NotChronik = true, true
-		e.Message = NeedsChronik(name).Message
+		e.Message = NeedsChronik().Message
 	case e.Unknown:
 		e.Message = fmt.Sprintf("%q is not supported: a node runs an older release; upgrade it", name)
 	}

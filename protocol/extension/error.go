@@ -39,10 +39,10 @@ func Unsupported(name string) *Error {
 		"%.64q is not supported: the broker is not Chronik, or runs an older release; upgrade it", name)
 }
 
-// NeedsChronik is the error for a call to another broker, such as Apache Kafka.
-func NeedsChronik(name string) *Error {
+// NeedsChronik is the error for a call to another broker, such as Apache Kafka. It names no call, since users know none.
+func NeedsChronik() *Error {
 	return &Error{Code: kerror.UnsupportedVersion, Unknown: true, NotChronik: true,
-		Message: fmt.Sprintf("%q needs Chronik, and this cluster runs another broker", name)}
+		Message: "this operation needs Chronik, and the cluster runs another broker"}
 }
 
 func tooLarge(size, limit int) *Error {

@@ -16,6 +16,7 @@ import (
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
+	"chronik/protocol/extension"
 	"chronik/protocol/provision"
 )
 
@@ -120,7 +121,10 @@ func (s *securer) run(c *cli.Context) error {
 		}
 	}
 	v, err := s.survey()
+	refusal, refused := errors.AsType[*extension.Error](err)
 	switch {
+	case refused && refusal.NotChronik:
+		return err
 	case err != nil && s.dir.progress.ClusterID == "":
 		return fmt.Errorf("%w; if `cluster secure` has run before, name its directory with --dir, or use --recover", err)
 	case err != nil:

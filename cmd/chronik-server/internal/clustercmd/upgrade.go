@@ -63,6 +63,9 @@ func upgrade(r *command.Run) error {
 	}
 	result := &upgradeResult{Nodes: []nodeRelease{}}
 	err = raiseLevel(r, v, result)
+	if result.Current == 0 { // another broker has no feature level to show
+		return err
+	}
 	return cmp.Or(err, r.Show(result, nil)) // the versions explain a refusal
 }
 

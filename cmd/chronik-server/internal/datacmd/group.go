@@ -69,7 +69,7 @@ func groupWhy(r *command.Run) error {
 	})
 	if errors.Is(err, admin.ErrNotFound) { // Kafka answers so for every classic group
 		if chronik, err := command.Query(r, r.Client.Cluster.RunsChronik); err == nil && !chronik {
-			return extension.NeedsChronik("group why")
+			return extension.NeedsChronik()
 		}
 	}
 	if err != nil {
