@@ -68,7 +68,7 @@ var subjects = []subject{
 		// Each release has a directory that is named after its commit.
 		releases, err := output(`git rev-list --no-walk=sorted $(ls testdata/formats | grep -xE '[0-9a-f]{7,}')`)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("this part needs the whole git history; run git fetch --unshallow: %w", err)
 		}
 		now, err := currentCode() // the same files must give the same jobs
 		if err != nil {

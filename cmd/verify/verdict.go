@@ -26,7 +26,8 @@ type code struct {
 
 func currentCode() (code, error) {
 	// A copy of the index lets git skip unchanged files, and leaves the real one alone.
-	out, err := output(`index=$(mktemp) && trap 'rm "$index"' EXIT && cp -p "$(git rev-parse --git-path index)" "$index" &&
+	out, err := output(`[ -z "$(git rev-parse --show-prefix)" ] &&
+		index=$(mktemp) && trap 'rm "$index"' EXIT && cp -p "$(git rev-parse --git-path index)" "$index" &&
 		export GIT_INDEX_FILE=$index && git add -A && git write-tree && git rev-parse HEAD^{tree} --short HEAD`)
 	if err != nil {
 		return code{}, fmt.Errorf("run this in the root of a git clone: %w", err)
