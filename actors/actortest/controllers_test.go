@@ -95,17 +95,15 @@ func TestBrokerCannotBecomeController(t *testing.T) {
 // TestSimulationWithControllers runs the random workload and faults on three brokers with one or three controllers.
 func TestSimulationWithControllers(t *testing.T) {
 	suite.Require(t, suite.Integration)
-	for seed := range suite.Size[uint64](t, 2, 24) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			voters := []int{3, 1, 3, 3, 3}[seed%5]
-			c := NewCluster(seed, voters+3)
-			c.Brief = true
-			c.Dedicate(voters)
-			c.vary()
-			run(t, c)
-			if c.Violation != nil {
-				t.Fatal(c.Violation)
-			}
-		})
-	}
+	suite.Seeds(t, 2, 24, func(t *testing.T, seed uint64) {
+		voters := []int{3, 1, 3, 3, 3}[seed%5]
+		c := NewCluster(seed, voters+3)
+		c.Brief = true
+		c.Dedicate(voters)
+		c.vary()
+		run(t, c)
+		if c.Violation != nil {
+			t.Fatal(c.Violation)
+		}
+	})
 }

@@ -166,37 +166,35 @@ func TestRolledBackNodeKeepsDataThatIsNeeded(t *testing.T) {
 // nothing that was acknowledged is lost.
 func TestSimulationRollbacks(t *testing.T) {
 	suite.Require(t, suite.Integration)
-	for seed := uint64(1); seed <= suite.Size[uint64](t, 1, 12); seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			c := NewCluster(seed, []int{3, 3, 5}[seed%3])
-			cryptotest.SetGlobalRandom(t, c.Seed)
-			Watch(c)
-			for _, n := range c.Nodes {
-				n.Start()
-			}
-			var w *Workload
-			c.NewClient("admin").CreateTopic("t", partitions, 3, func() {
-				w = NewWorkload(c, "t", partitions, 2)
-				w.KeepThree()
-			})
-			c.waitFor(t, "the cluster works", func() bool { return w != nil && w.Acked > 20 })
-			x, redundant := NewRollbacker(w), (&Wiper{w: w}).Redundant
-			if !c.RunUntil(10*time.Minute, func() bool { return x.Rollbacks >= 3 }) && c.Violation == nil {
-				c.Fail("%d rollbacks; %s", x.Rollbacks, redundant())
-			}
-			c.RunFor(10 * time.Second)
-			w.Stop()
-			settled := func() bool { return w.Settled() && redundant() == "" }
-			if c.Violation == nil && !c.RunUntil(2*time.Minute, settled) {
-				c.Fail("two minutes after the last rollback: %v; %s", w.Stuck(), redundant())
-			}
-			w.Verify()
-			if c.Violation != nil {
-				t.Fatal(c.Violation)
-			}
-			if c.Nodes[0].View().Image().NextReplica <= wal.ReplicaID(len(c.Nodes)+1) {
-				t.Error("no node rejoined as a new member")
-			}
+	suite.Seeds(t, 1, 12, func(t *testing.T, seed uint64) {
+		c := NewCluster(seed, []int{3, 3, 5}[seed%3])
+		cryptotest.SetGlobalRandom(t, c.Seed)
+		Watch(c)
+		for _, n := range c.Nodes {
+			n.Start()
+		}
+		var w *Workload
+		c.NewClient("admin").CreateTopic("t", partitions, 3, func() {
+			w = NewWorkload(c, "t", partitions, 2)
+			w.KeepThree()
 		})
-	}
+		c.waitFor(t, "the cluster works", func() bool { return w != nil && w.Acked > 20 })
+		x, redundant := NewRollbacker(w), (&Wiper{w: w}).Redundant
+		if !c.RunUntil(10*time.Minute, func() bool { return x.Rollbacks >= 3 }) && c.Violation == nil {
+			c.Fail("%d rollbacks; %s", x.Rollbacks, redundant())
+		}
+		c.RunFor(10 * time.Second)
+		w.Stop()
+		settled := func() bool { return w.Settled() && redundant() == "" }
+		if c.Violation == nil && !c.RunUntil(2*time.Minute, settled) {
+			c.Fail("two minutes after the last rollback: %v; %s", w.Stuck(), redundant())
+		}
+		w.Verify()
+		if c.Violation != nil {
+			t.Fatal(c.Violation)
+		}
+		if c.Nodes[0].View().Image().NextReplica <= wal.ReplicaID(len(c.Nodes)+1) {
+			t.Error("no node rejoined as a new member")
+		}
+	})
 }
