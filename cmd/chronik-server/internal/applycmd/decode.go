@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"reflect"
 	"regexp"
 	"slices"
@@ -184,19 +185,43 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, key string) {
 	}
 }
 
-// list decodes a sequence. A single scalar is accepted as a list of one.
+// list decodes a sequence. A scalar is accepted too; see entries.
 func (d *decoder) list(n *yaml.Node, v reflect.Value, key string) {
-	items := n.Content
+	items := slices.Values(n.Content)
 	if n.Kind == yaml.ScalarNode && v.Type().Elem().Kind() != reflect.Struct {
-		items = []*yaml.Node{n}
+		items = entries(n)
 	} else if n.Kind != yaml.SequenceNode {
 		d.add(n.Line, "%s must be a list, with a - before each entry", key)
 		return
 	}
 	v.Set(reflect.MakeSlice(v.Type(), 0, 0))
-	for i := 0; i < len(items) && d.cost <= maxCost; i++ {
+	for item := range items {
+		if d.cost > maxCost {
+			return
+		}
 		v.Set(reflect.Append(v, reflect.Zero(v.Type().Elem())))
-		d.decode(items[i], v.Index(i), "an entry of "+key)
+		d.decode(item, v.Index(v.Len()-1), "an entry of "+key)
+	}
+}
+
+// entries splits an unquoted scalar that stands for a list at its commas. A name with = takes the rest of the text,
+// since it may be a distinguished name, whose parts must not become users.
+func entries(n *yaml.Node) iter.Seq[*yaml.Node] {
+	if n.Style != 0 || !strings.Contains(n.Value, ",") {
+		return slices.Values([]*yaml.Node{n})
+	}
+	return func(yield func(*yaml.Node) bool) {
+		for rest := n.Value; rest != ""; {
+			name, after, _ := strings.Cut(rest, ",")
+			if strings.Contains(name, "=") {
+				name, after = rest, ""
+			}
+			rest = after
+			name = strings.TrimSpace(name)
+			if name != "" && !yield(&yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: name, Line: n.Line}) {
+				return
+			}
+		}
 	}
 }
 

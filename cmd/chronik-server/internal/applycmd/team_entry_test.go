@@ -65,3 +65,24 @@ func TestRemovalBatchesKeepDeniesAndClusterRightsLongest(t *testing.T) {
 		t.Errorf("got %v, expected %v", got, want)
 	}
 }
+
+func TestMembersWithCommas(t *testing.T) {
+	for text, want := range map[string][]string{
+		"alice, bob":             {"alice", "bob"},
+		"alice,Group:devs,null,": {"alice", "Group:devs", "null"},
+		"CN=alice, O=shop":       {"CN=alice, O=shop"},
+		"Group:CN=devs,O=shop":   {"Group:CN=devs,O=shop"},
+		`"Doe, Jane"`:            {"Doe, Jane"},
+		"\n    - Doe, Jane":      {"Doe, Jane"},
+		"alice, CN=bob,O=shop":   {"alice", "CN=bob,O=shop"},
+		`CN=Doe\, Jane,O=shop`:   {`CN=Doe\, Jane,O=shop`},
+	} {
+		f, err := load("f", []byte("teams:\n- prefix: p.\n  members:\n    owner: "+text), ample())
+		switch {
+		case err != nil:
+			t.Errorf("%s: %v", text, err)
+		case !reflect.DeepEqual(f.Teams[0].Members["owner"], want):
+			t.Errorf("%s: got %q, want %q", text, f.Teams[0].Members["owner"], want)
+		}
+	}
+}
