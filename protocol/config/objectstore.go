@@ -103,15 +103,12 @@ func IsRestorePoint(text string) bool { return restorePoint.MatchString(text) }
 // ParseRestoreTime parses the time that selects a restore point. A time without a fraction means the end of its
 // second, so that a point can be selected by the time that a listing shows.
 func ParseRestoreTime(text string) (time.Time, error) {
-	t, err := time.Parse(time.RFC3339, text)
-	if err != nil {
-		t, err = time.ParseInLocation(time.DateTime, strings.Replace(text, "T", " ", 1), time.Local)
-	}
-	if err != nil || t.Unix() <= 0 {
+	t, ok := ParseInstant(text, time.Local)
+	if !ok || t.Unix() <= 0 {
 		return t, fmt.Errorf("invalid time %q; use the form 2026-05-17T14:30:00Z, or \"2026-05-17 16:30:00\" for "+
 			"local time", text)
 	}
-	if t.Nanosecond() == 0 {
+	if hasSeconds := strings.Count(text, ":") > 1; hasSeconds && t.Nanosecond() == 0 {
 		t = t.Add(time.Second - time.Nanosecond)
 	}
 	return t, nil

@@ -13,8 +13,10 @@ import (
 )
 
 // TimeHelp describes what ParseTime reads.
-const TimeHelp = "TIME is an age such as 10min or 7d, or a date such as 2026-01-31, 2026-01-31T14:00 or " +
-	"2026-01-31T14:00:00Z."
+const TimeHelp = "TIME is " + timeForms + "."
+
+const timeForms = "an age such as 10min or 7d, a date such as 2026-01-31, 2026-01-31T14:00 or 2026-01-31T14:00:00Z, " +
+	"or a timestamp in milliseconds"
 
 // Number returns an option that must be within a range if it is given.
 func (r *Run) Number(name string, least, most int64) (int64, error) {
@@ -58,7 +60,7 @@ func ParsePartitions(lists ...string) (out []int32, err error) {
 	return out, nil
 }
 
-// ParseTime reads a duration before now, or a date, which is local unless it has a zone.
+// ParseTime reads a duration before now, or a time as config.ParseInstant does.
 func ParseTime(text string, now time.Time) (time.Time, bool) {
 	if d, err := time.ParseDuration(text); err == nil {
 		return now.Add(-d), d >= 0 && strings.TrimLeft(text, "+-") != "0" // a bare 0 could mean now, 1970 or an offset
@@ -67,12 +69,7 @@ func ParseTime(text string, now time.Time) (time.Time, bool) {
 		ms, _ := strconv.ParseInt(plain, 10, 64)
 		return now.Add(-time.Duration(ms) * time.Millisecond), ms < math.MaxInt64/int64(time.Millisecond)
 	}
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
-		if t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), now.Location()); err == nil {
-			return t, true
-		}
-	}
-	return time.Time{}, false
+	return config.ParseInstant(text, now.Location())
 }
 
 // minutesOrMonths matches the ages that configs refuse as ambiguous.
@@ -117,8 +114,7 @@ func (r *Run) Position(f PositionFlags, fallback *admin.Position) (admin.Positio
 		case name == f.Time:
 			t, ok := r.Time(name)
 			if !ok {
-				return admin.End(), term.Usage("--%s: invalid time %q; use an age such as 10min or 7d, "+
-					"or a date such as 2026-01-31, 2026-01-31T14:00 or 2026-01-31T14:00:00Z", name, r.CLI.String(name))
+				return admin.End(), term.Usage("--%s: invalid time %q; use %s", name, r.CLI.String(name), timeForms)
 			}
 			given = append(given, admin.AtTime(t))
 		}
