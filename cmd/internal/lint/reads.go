@@ -18,6 +18,7 @@ var rawReads = map[string]string{
 	"cmd/chronik-server/internal/loader/sources.go:readFile":                 "putFile decodes it",
 	"cmd/chronik-server/internal/loader/init_settings.go":                    "putFile decodes it",
 	"cmd/chronik-server/internal/loader/confluent_local.go:mentionsSecurity": "it only asks whether the file exists",
+	"cmd/chronik-server/internal/node/check_files.go:warnOfUnreadableFiles":  "it only asks whether the file is readable",
 	"cmd/chronik-bench/frame.go:cpuSeconds":                                  system,
 	"cmd/chronik-server/internal/process":                                    system,
 	"cmd/chronik-server/internal/command/confirm.go":                         "an answer from a terminal",

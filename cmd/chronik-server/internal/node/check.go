@@ -32,6 +32,9 @@ func (n *server) check(w io.Writer) error {
 	if err != nil {
 		return refusal(err, s)
 	}
+	if err := n.checkFiles(); err != nil {
+		return err
+	}
 	data := "no data: the node would start empty"
 	if format.ClusterID != "" {
 		data = fmt.Sprintf("node %d of cluster %s", format.NodeID, format.ClusterID)

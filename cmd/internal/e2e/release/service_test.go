@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -18,6 +19,7 @@ import (
 	"chronik/actors/actortest/suite"
 	"chronik/actors/node/health/remedy"
 	"chronik/cmd/internal/e2e"
+	"chronik/protocol/config"
 )
 
 // TestNotify stands in for systemd. Only one node of three runs, so there is no quorum.
@@ -91,6 +93,7 @@ func TestCheckConfig(t *testing.T) {
 		"--bind-addr 192.0.2.1":                n,
 		"--object-store file://" + n.Dir:       n,
 		"--initial-users-file missing":         fresh,
+		"--override audit.log.file=" + n.Dir:   n,
 
 		"--metrics-tls --override ssl.keystore.location=missing": n,
 	} {
@@ -100,6 +103,41 @@ func TestCheckConfig(t *testing.T) {
 		if check.Code == 0 || check.Code != start.Code {
 			t.Errorf("%s:\ncheck: %+v\nstart: %+v", options, check, start)
 		}
+	}
+}
+
+// TestCheckConfigTriesEveryFile finds the settings for files by their names and descriptions, so that it also covers new ones.
+func TestCheckConfigTriesEveryFile(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	n := e2e.StartStandalone(t)
+	unusable := filepath.Join(e2e.Binary(t), "unusable") // not even root can create it
+	settings := []string{"--override=sasl.oauthbearer.jwks.endpoint.url=file:"}
+	for _, o := range config.Options {
+		if strings.HasPrefix(o.Value, "FILE") {
+			settings = append(settings, "--"+o.Name+"=")
+		}
+	}
+	namesFile := regexp.MustCompile(`^\S+\.(files?|location|path) |^\S+ (\w+ )?[Ff]iles? (with|for|of|that|from) `)
+	for _, c := range config.DescribeBroker(config.Default()) {
+		takesText := c.Type == config.TypeString || c.Type == config.TypeList
+		if takesText && namesFile.MatchString(c.Name+" "+c.Doc) && config.IgnoredBrokerConfigs(map[string]string{c.Name: ""}) == nil {
+			settings = append(settings, "--override="+c.Name+"=")
+		}
+	}
+	if !slices.Contains(settings, "--override=audit.log.file=") {
+		t.Fatalf("found only %q", settings)
+	}
+	optional := regexp.MustCompile(`ssl\.|jwks|initial-users|link-token`)
+	for _, setting := range settings {
+		r := e2e.CommandLine{T: t}.Exec("", e2e.Binary(t), slices.Concat(n.Args, []string{setting + unusable, "--check-config"})...)
+		if !strings.Contains(r.Stderr, unusable+": not a directory") || (r.Code == 0) != optional.MatchString(setting) {
+			t.Errorf("%s: %+v", setting, r)
+		}
+	}
+	e2e.ServerCommand(t, "are valid", slices.Concat(n.Args, []string{"--override=audit.log.file=new/audit", "--check-config"})...)
+	if _, err := os.Stat(filepath.Join(n.Dir, "new")); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the check has created the audit log's directory: %v", err)
 	}
 }
 
