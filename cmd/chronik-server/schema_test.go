@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"chronik/actors/actortest/suite"
 	"chronik/actors/inprocess"
@@ -157,6 +158,8 @@ func TestRecordsWithSchemas(t *testing.T) {
 	n.prints("topic consume t -e -o 1 --decode", "{\"id\":1,\"note\":null}\n\n{\"id\":7}\n\x00\x00\x00\x00\x63x\n")
 	n.prints("topic consume t -e --where value.id>1 --columns key.k,id=value.id", "key.k\tid\n1\t9007199254740993\nnull\t7\n")
 	n.prints("topic consume t -e --where value.id<9 -n 1 -f %o=%{value.id};", "1=1;")
+	n.prints(`topic consume t -e --key {"k":1} -f %o;`, "0;")
+	n.prints(`topic consume t -e --key {"k":1} --raw -f %o;`, "")
 	n.prints("topic consume t -e -o 4 --columns value,value.id -J", `{"value":"\u0000\u0000\u0000\u0000cx"}`+"\n")
 	n.fails("schema check order3.avsc --against-topic t", "3 of 4 values", `1 0 1 written with schema 1: field "note"`,
 		"1 0 3 written without", "1 0 4 schema 99")
@@ -223,4 +226,29 @@ func TestRecordsUseTheTopicsContext(t *testing.T) {
 		n.ok("schema check stock.avsc --against-topic "+topic, "0 of 1")
 		n.fails("schema check stock.avsc --schema-context . --against-topic "+topic, "1 of 1")
 	}
+}
+
+func TestConsumeByKeyAndTimestamp(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	enterSchemaFiles(t)
+	if err := os.WriteFile("text.avsc", []byte(`"string"`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	n := startRegistry(t, "topic create t --partitions 2", "schema register t-key text.avsc")
+	n.reading(`{"key":"a","value":"1","partition":0}
+		{"key":"ab","value":"a"}
+		{"key":"a","value":"2","partition":1}
+		{"key":"","value":"empty"}
+		{"value":"none"}`).ok("topic produce t --json")
+	n.reading(`"a":3`).ok("topic produce t --key-schema t-key -K: --partition 1")
+	n.prints("topic consume t -e --key a --where partition==0", "1\n")
+	n.prints("topic consume t -e --key a --partition 1", "2\n3\n")
+	n.prints("topic consume t -e --key=", "empty\n")
+
+	at := time.Now().UnixMilli()
+	n.ok("topic create times")
+	for i := range int64(3) {
+		n.reading(fmt.Sprintf(`{"value":"%d","timestamp":%d}`, i, at+i)).ok("topic produce times --json")
+	}
+	n.prints(fmt.Sprintf("topic consume times --since %d --until %d", at+1, at+2), "1\n")
 }

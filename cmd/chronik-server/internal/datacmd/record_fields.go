@@ -1,8 +1,11 @@
 package datacmd
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/json"
 	"fmt"
+	"strings"
 
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
@@ -18,22 +21,34 @@ const maxReasons = 5
 type fieldReader struct {
 	run     *command.Run
 	decoder *recordview.Decoder // nil with --raw
-	where   []*recordview.Expr
+	// conditions are those of --key and --where, and filters names the options that were given.
+	conditions []func(*recordview.View) (bool, error)
+	filters    string
 	// required makes an unavailable registry an error. A group would otherwise commit records that nobody has seen.
 	required            bool
 	reasons             map[string]bool
-	seen, matched       int64 // records evaluated and accepted by --where
+	seen, matched       int64 // records evaluated and accepted by the conditions
 	skipped, incomplete int64
 }
 
 func newFieldReader(r *command.Run, required bool) (*fieldReader, error) {
-	f := &fieldReader{run: r, required: required || r.CLI.IsSet("where"), reasons: map[string]bool{}}
+	f := &fieldReader{run: r, reasons: map[string]bool{}}
+	var given []string
+	if r.CLI.IsSet("key") {
+		given = append(given, "--key")
+		f.conditions = append(f.conditions, hasKey(r.CLI.String("key")))
+	}
+	if r.CLI.IsSet("where") {
+		given = append(given, "--where")
+	}
+	f.filters = strings.Join(given, " with ")
+	f.required = required || f.filters != ""
 	for _, source := range r.Values("where") {
 		condition, err := recordview.Compile(source)
 		if err != nil {
 			return nil, term.Usage("--where: %v", err)
 		}
-		f.where = append(f.where, condition)
+		f.conditions = append(f.conditions, condition.Match)
 	}
 	if r.CLI.Bool("raw") {
 		return f, nil
@@ -47,6 +62,26 @@ func newFieldReader(r *command.Run, required bool) (*fieldReader, error) {
 	return f, err
 }
 
+// hasKey returns a condition that compares a key with its bytes, and else with its decoded JSON. A string needs no quotes.
+func hasKey(key string) func(*recordview.View) (bool, error) {
+	var compact bytes.Buffer
+	isJSON := json.Compact(&compact, []byte(key)) == nil
+	return func(v *recordview.View) (bool, error) {
+		if v.Record.Key != nil && string(v.Record.Key) == key {
+			return true, nil
+		}
+		decoded := v.Key()
+		if decoded == nil || decoded.Cause != nil {
+			return false, v.Failure(recordview.KeyPart)
+		}
+		var text *string
+		if json.Unmarshal(decoded.JSON, &text) == nil && text != nil && *text == key {
+			return true, nil
+		}
+		return isJSON && bytes.Equal(decoded.JSON, compact.Bytes()), nil
+	}
+}
+
 func (f *fieldReader) view(record *admin.Record) *recordview.View {
 	return f.decoder.View(f.run.Ctx, record)
 }
@@ -55,8 +90,8 @@ func (f *fieldReader) view(record *admin.Record) *recordview.View {
 func (f *fieldReader) match(record admin.Record) (bool, error) {
 	f.seen++
 	v := f.view(&record)
-	for _, condition := range f.where {
-		if ok, err := condition.Match(v); !ok {
+	for _, condition := range f.conditions {
+		if ok, err := condition(v); !ok {
 			return false, f.report(v, &f.skipped, err)
 		}
 	}
@@ -94,10 +129,14 @@ func (f *fieldReader) report(v *recordview.View, count *int64, problems ...error
 
 func (f *fieldReader) summarize() {
 	if f.matched == 0 && f.seen > f.skipped && term.IsTerminal(f.run.Out) {
-		f.run.Note("--where matched none of %s; a misspelled field counts as null", term.Plural(f.seen, "record"))
+		hint := "--filter finds a part of a key"
+		if f.run.CLI.IsSet("where") {
+			hint = "a misspelled field counts as null"
+		}
+		f.run.Note("%s matched none of %s; %s", f.filters, term.Plural(f.seen, "record"), hint)
 	}
 	if f.skipped > 0 {
-		f.run.Note("skipped %s for which --where could not be evaluated", term.Plural(f.skipped, "record"))
+		f.run.Note("skipped %s for which %s could not be evaluated", term.Plural(f.skipped, "record"), f.filters)
 	}
 	if f.incomplete > 0 {
 		f.run.Note("printed %s with undecoded bytes or unknown fields", term.Plural(f.incomplete, "record"))

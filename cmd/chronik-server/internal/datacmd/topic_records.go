@@ -53,6 +53,7 @@ func consumeCommand() command.Command {
 			command.String("until", "TIME", "like --to-end, but stop each partition before its first record at or after this time"),
 			command.Int("until-offset", "N", "like --to-end, but stop each partition before this offset"),
 			command.Int("max", "N", "stop after N records"),
+			command.String("key", "KEY", "only records with exactly this key, as is or decoded"),
 			command.String("filter", "TEXT", "only records that contain TEXT in their key, value or headers"),
 			command.Repeated("partition", "P[,…]", "only these partitions"),
 			command.String("group", "GROUP", "join a group, continue at its offsets, and commit what was printed").
@@ -151,7 +152,7 @@ func consume(r *command.Run) error {
 		return err
 	}
 	defer printer.reader.summarize()
-	if r.CLI.IsSet("where") {
+	if printer.reader.filters != "" {
 		q.Match = printer.reader.match
 	}
 	q.NoTimestamps = printer.onlyValues() && q.Match == nil
