@@ -49,8 +49,16 @@ function controls(view, ...buttons) {
   return element;
 }
 
+/** Passes a click in a row to the row's button, which also serves the keyboard. Selecting text opens nothing. */
+function openRow({target}) {
+  if (target.closest('a, button') || !getSelection().isCollapsed) return;
+  const opener = target.closest('tbody tr')?.querySelector('button');
+  opener?.focus({preventScroll: true}); // the dialog returns the focus here
+  opener?.click();
+}
+
 export function recordsTab(view, topic, described) {
-  const problem = h('div.stack'), list = h('div'), status = h('div.bar.status');
+  const problem = h('div.stack'), list = h('div.records', {onclick: openRow}), status = h('div.bar.status');
   const shown = (r, part) => readable(r[part], view.query.decode === 'false' ? null : r[`decoded_${part}`]);
   const cell = ({value, error}) => error ? problemBadge('error', error) : preview(value);
   const open = first => recordDialog(topic, first, view.query.context, {has, neighbour},

@@ -180,6 +180,10 @@ func (b *browser) browse(c e2e.CommandLine, n *e2e.Node) {
 	b.until(`[...top.querySelectorAll('tbody td:last-child')].map(e => e.textContent).join() === %s`,
 		"event 58,tombstone,abortedrolled back")
 	b.fits("marks")
+	b.until(`[top.querySelector('tbody td:last-child').click()]`)
+	b.sees("Partition 0, offset 59")
+	b.press(kb.Escape)
+	b.until(`document.activeElement.textContent === '59'`)
 
 	n.Signal(syscall.SIGSTOP) // so that the search is still running
 	b.enter("from", "start", "q", "event 5")
