@@ -13,6 +13,7 @@ healthy c1 "$check 2>&1 | grep 'no contact'"
 controller 2
 healthy c1 "$check | grep 'CurrentVoters.*CONTROLLER://kafka:29093'"
 id=$(inside c2 'kafka-cluster cluster-id -C localhost:29093')
+inside c2 'kafka-cluster list-endpoints --bootstrap-controller localhost:29093' | grep '^1  *kafka  *19093 .* controller'
 run broker "${common[@]}" KAFKA_NODE_ID=3 KAFKA_PROCESS_ROLES=broker KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka:9092
 inside broker 'cub kafka-ready -b kafka:9092 1 60'
 is "$(inside broker 'kafka-cluster cluster-id -b kafka:9092')" "$id"

@@ -3,10 +3,13 @@
 package kafkatools
 
 import (
+	"bufio"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"chronik/cmd/chronik-server/internal/node"
 )
 
 func TestAdminMistakesChangeNothing(t *testing.T) {
@@ -52,6 +55,21 @@ func TestKafkaReady(t *testing.T) {
 		"kafka-ready 2 1 -b " + addr: 1, "kafka-ready 1": 1, "": 1} {
 		if r := runTool(t, "", strings.Fields("cub "+line)...); r.code != want {
 			t.Errorf("%s: %+v", line, r)
+		}
+	}
+}
+
+func TestControllerEndpoints(t *testing.T) {
+	const kafka = "ID         HOST      PORT       RACK       ENDPOINT_TYPE  \n" + // from a controller of Kafka 4.4.0
+		"1          localhost 9196       null       controller     \n"
+	for asked, peers := range map[string][]string{"localhost:9196": nil, "127.0.0.1:9196": {"CONTROLLER://localhost:9196"}} {
+		q := &node.Quorum{Endpoints: map[int32][]string{1: peers}}
+		q.Log.CurrentVoters = []replicaState{{ReplicaID: 1}}
+		var out strings.Builder
+		r := &run{out: bufio.NewWriter(&out)}
+		printEndpoints(r, "controller", controllerEndpoints(q, asked))
+		if err := r.out.Flush(); err != nil || out.String() != kafka {
+			t.Errorf("%s: got %q, %v", asked, out.String(), err)
 		}
 	}
 }

@@ -5,12 +5,12 @@
 //	topics.go    kafka-topics
 //	producer.go  kafka-console-producer
 //	consumer.go  kafka-console-consumer; formatter.go prints its records
-//	groups.go    kafka-consumer-groups; reset.go has --reset-offsets
+//	groups.go    kafka-consumer-groups; reset.go has --reset-offsets, and delete_offsets.go --delete-offsets
 //	versions.go  kafka-broker-api-versions
 //	configs.go   kafka-configs; configs_clients.go has quotas and SCRAM credentials
 //	acls.go      kafka-acls
 //	offsets.go   kafka-get-offsets
-//	ready.go     kafka-cluster, and Confluent's cub
+//	ready.go     kafka-cluster, and Confluent's cub; endpoints.go has list-endpoints
 //	quorum.go    kafka-metadata-quorum, and --bootstrap-controller
 //
 // deploy/image/setup links the names into the container image; deploy/image/other-tools answers for all others.

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"chronik/actors/inprocess"
@@ -62,8 +63,8 @@ func startNode(t *testing.T) *inprocess.Cluster {
 }
 
 // variable matches what differs between runs, and the versions of all APIs but one.
-var variable = regexp.MustCompile(`(TopicId: |Cluster ?I[Dd]: +|directoryId": "|1 {5}\t)[\w-]{22}|(CreateTime:)\d+|` +
-	`(127\.0\.0\.1:)\d+|(kgo-)[-0-9a-f]{36}|` +
+var variable = regexp.MustCompile(`(TopicId: |Cluster ?I[Dd]: +|directoryId": "|1 {5}\t|modern {10})[\w-]{22}=*|(CreateTime:)\d+|` +
+	`(127\.0\.0\.1[: ])\d+|(kgo-)[-0-9a-f]{36}|` +
 	`(\((?:\d|[2-9]\d|1[0-689])\): )(?:UNSUPPORTED|\d+(?: to \d+)? \[usable: \d+\])`)
 
 // canonical removes deprecation notices, and sorts what Kafka prints in hash order.
@@ -93,12 +94,34 @@ func canonical(line, out string) string {
 func TestGolden(t *testing.T) {
 	addrs := startNode(t).Addrs()
 	e2e.CreateTopic(t, addrs, "busy", 1, 1, nil)
+	join(t, addrs, "active")
+	replay(t, "testdata/tools.golden", addrs[0])
+}
+
+// join adds a member that reads the topic busy, and waits for its assignment.
+func join(t *testing.T, addrs []string, group string, opts ...kgo.Opt) {
 	joined := make(chan struct{})
 	signal := sync.OnceFunc(func() { close(joined) })
-	e2e.Client(t, addrs, kgo.ClientID("kgo"), kgo.ConsumerGroup("active"), kgo.ConsumeTopics("busy"),
-		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { signal() }))
+	e2e.Client(t, addrs, append(opts, kgo.ClientID("kgo"), kgo.ConsumerGroup(group), kgo.ConsumeTopics("busy"),
+		kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, assigned map[string][]int32) {
+			if len(assigned) > 0 {
+				signal()
+			}
+		}))...)
 	<-joined
-	replay(t, "testdata/tools.golden", addrs[0])
+}
+
+func TestGoldenGroups(t *testing.T) {
+	addrs := startNode(t).Addrs()
+	e2e.CreateTopic(t, addrs, "busy", 2, 1, nil)
+	e2e.CreateTopic(t, addrs, "other", 1, 1, nil)
+	join(t, addrs, "active")
+	join(t, addrs, "modern", kgo.ServerSideBalancer(), kgo.Balancers(kgo.StickyBalancer()))
+	offsets := kadm.Offsets{"busy": {0: {LeaderEpoch: 1}, 1: {Partition: 1, LeaderEpoch: -1}}, "other": {0: {LeaderEpoch: -1}}}
+	if err := kadm.NewClient(e2e.Client(t, addrs)).CommitAllOffsets(t.Context(), "idle", offsets); err != nil {
+		t.Fatal(err)
+	}
+	replay(t, "testdata/groups.golden", addrs[0])
 }
 
 func TestGoldenAdmin(t *testing.T) {

@@ -20,15 +20,17 @@ var groupsOptions = []option{
 	{"list", none, "list consumer groups"},
 	{"describe", none, "show offsets and lag"},
 	{"delete", none, "delete groups without members"},
+	{"delete-offsets", none, "delete a group's offsets in topics that its members do not read"},
 	{"reset-offsets", none, "plan new offsets for groups without members"},
 	{"group", repeated, "group to act on"},
 	{"all-groups", none, "act on all consumer groups"},
 	{"offsets", none, "describe offsets; the default"},
 	{"members", none, "describe members"},
+	{"verbose", none, "also describe epochs and assignments"},
 	{"state", optional, "show the state; with a value, list only groups in these states"},
 	{"type", optional, "list the type; with a value, only groups of these types"},
 	{"timeout", one, "milliseconds to wait for the cluster"},
-	{"topic", repeated, "topic to reset, as NAME or NAME:PARTITION,..."},
+	{"topic", repeated, "topic to act on, as NAME or NAME:PARTITION,..."},
 	{"all-topics", none, "reset all partitions in which the group has offsets"},
 	{"to-earliest", none, "reset to the oldest record"},
 	{"to-latest", none, "reset to the end"},
@@ -49,11 +51,12 @@ const (
 )
 
 func groups(r *run) error {
-	action := r.exactlyOne("list", "describe", "delete", "reset-offsets")
+	action := r.exactlyOne("list", "describe", "delete", "delete-offsets", "reset-offsets")
 	r.onlyWith("describe", "offsets", "members")
 	r.onlyWith("describe list", "state")
 	r.onlyWith("list", "type")
-	r.onlyWith("reset-offsets", append([]string{"topic", "dry-run", "export"}, resetTargets...)...)
+	r.onlyWith("reset-offsets delete-offsets", "topic")
+	r.onlyWith("reset-offsets", append([]string{"dry-run", "export"}, resetTargets...)...)
 	r.atMostOne("offsets", "members", "state")
 	r.timeout = r.millis("--timeout", r.text("timeout"), r.timeout)
 	if action == "list" {
@@ -62,6 +65,9 @@ func groups(r *run) error {
 	r.exactlyOne("group", "all-groups")
 	if action == "reset-offsets" {
 		return resetOffsets(r)
+	}
+	if action == "delete-offsets" {
+		return deleteOffsets(r)
 	}
 	names, err := selectGroups(r)
 	if err != nil {
@@ -186,57 +192,117 @@ func describeGroup(ctx context.Context, r *run, name string) error {
 	case r.has("state"):
 		return printState(ctx, r, g)
 	case r.has("members"):
-		printMembers(r, g)
+		return printMembers(ctx, r, g)
 	default:
-		printOffsets(r, g)
+		return printOffsets(ctx, r, g)
 	}
-	return nil
 }
 
-func printMembers(r *run, g *admin.GroupDescription) {
-	widths := []int{15, 15, 17, 15, 15, 15, 0}
-	rows := [][]string{{"GROUP", "CONSUMER-ID", "GROUP-INSTANCE-ID", "HOST", "CLIENT-ID", "#PARTITIONS", ""}}
-	static := false
-	for _, m := range g.Members {
-		rows = append(rows, []string{g.Name, m.ID, m.InstanceID, m.Host, m.ClientID, fmt.Sprint(len(m.Assignment)), ""})
-		static = static || m.InstanceID != ""
-	}
-	if !static {
-		widths = slices.Delete(widths, 2, 3)
+// printColumns is printTable without the columns that have one of the hidden headings.
+func (r *run) printColumns(widths []int, rows [][]string, hidden ...string) {
+	for _, heading := range hidden {
+		at := slices.Index(rows[0], heading)
+		widths = slices.Delete(widths, at, at+1)
 		for i := range rows {
-			rows[i] = slices.Delete(rows[i], 2, 3)
+			rows[i] = slices.Delete(rows[i], at, at+1)
 		}
 	}
 	r.printTable(widths, rows)
 }
 
-func printOffsets(r *run, g *admin.GroupDescription) {
-	rows := [][]string{strings.Fields("GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST CLIENT-ID")}
+func numberCell[T int32 | int64](n T, known bool) string {
+	if !known {
+		return "-"
+	}
+	return fmt.Sprint(n)
+}
+
+func assignmentCell(set kadm.TopicsSet) string {
+	var topics []string
+	for _, t := range set.Sorted() {
+		if len(t.Partitions) > 0 {
+			topics = append(topics, t.Topic+":"+strings.ReplaceAll(strings.Trim(fmt.Sprint(t.Partitions), "[]"), " ", ","))
+		}
+	}
+	return cmp.Or(strings.Join(topics, ";"), "-")
+}
+
+func printMembers(ctx context.Context, r *run, g *admin.GroupDescription) error {
+	var modern kadm.DescribedConsumerGroup
+	if r.has("verbose") && g.Type == "consumer" {
+		all, err := kadm.NewClient(r.kafka).DescribeConsumerGroups(ctx, g.Name)
+		modern = all[g.Name]
+		if err := cmp.Or(err, modern.Err); err != nil {
+			return err
+		}
+	}
+	details := map[string]kadm.ConsumerGroupMember{}
+	const classicMember, consumerMember = 0, 1
+	types := map[int8]bool{}
+	for _, m := range modern.Members {
+		details[m.MemberID] = m
+		types[m.MemberType] = true
+	}
+	verbose := strings.Fields("CURRENT-EPOCH CURRENT-ASSIGNMENT TARGET-EPOCH TARGET-ASSIGNMENT UPGRADED")
+	rows := [][]string{slices.Concat(strings.Fields("GROUP CONSUMER-ID GROUP-INSTANCE-ID HOST CLIENT-ID #PARTITIONS"), verbose, []string{""})}
+	for _, m := range g.Members {
+		var assigned kadm.TopicsSet
+		for _, p := range m.Assignment {
+			assigned.Add(p.Topic, p.Partition)
+		}
+		d, known := details[m.ID]
+		rows = append(rows, []string{g.Name, m.ID, m.InstanceID, m.Host, m.ClientID, fmt.Sprint(len(m.Assignment)),
+			numberCell(d.MemberEpoch, known), assignmentCell(assigned), numberCell(modern.AssignmentEpoch, known),
+			assignmentCell(d.TargetAssignment), fmt.Sprint(d.MemberType == consumerMember), ""})
+	}
+	hidden := []string{"", "UPGRADED"} // without --verbose, Kafka ends each line with a space
+	if !r.has("verbose") {
+		hidden = verbose
+	} else if types[classicMember] && types[consumerMember] {
+		hidden = []string{""}
+	}
+	if !slices.ContainsFunc(g.Members, func(m admin.Member) bool { return m.InstanceID != "" }) {
+		hidden = append(hidden, "GROUP-INSTANCE-ID")
+	}
+	r.printColumns([]int{15, 15, 17, 15, 15, 15, 15, 20, 15, 20, 0, 0}, rows, hidden...)
+	return nil
+}
+
+func printOffsets(ctx context.Context, r *run, g *admin.GroupDescription) (err error) {
+	var commits kadm.OffsetResponses
+	hidden := []string{"LEADER-EPOCH"}
+	if r.has("verbose") {
+		hidden = nil
+		commits, err = kadm.NewClient(r.kafka).FetchOffsets(ctx, g.Name)
+		if err != nil {
+			return err
+		}
+	}
+	rows := [][]string{strings.Fields("GROUP TOPIC PARTITION LEADER-EPOCH CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST CLIENT-ID")}
 	members := map[string]admin.Member{"": {ID: "-", Host: "-", ClientID: "-"}}
 	for _, m := range g.Members {
 		members[m.ID] = m
 	}
-	cell := func(n int64, known bool) string {
-		if !known {
-			return "-"
-		}
-		return fmt.Sprint(n)
-	}
 	for _, p := range g.Offsets {
 		m := members[cmp.Or(p.Members...)]
-		rows = append(rows, []string{g.Name, p.Topic, fmt.Sprint(p.Partition), cell(p.Offset, p.Offset >= 0),
-			cell(p.EndOffset, p.EndOffset >= 0), cell(p.EndOffset-p.Offset, p.Lag >= 0), m.ID, m.Host, m.ClientID})
+		commit, found := commits.Lookup(p.Topic, p.Partition)
+		rows = append(rows, []string{g.Name, p.Topic, fmt.Sprint(p.Partition), numberCell(commit.LeaderEpoch, found && commit.LeaderEpoch >= 0),
+			numberCell(p.Offset, p.Offset >= 0), numberCell(p.EndOffset, p.EndOffset >= 0),
+			numberCell(p.EndOffset-p.Offset, p.Lag >= 0), m.ID, m.Host, m.ClientID})
 	}
-	r.printTable([]int{15, 15, 10, 15, 15, 15, 15, 15, 0}, rows)
+	r.printColumns([]int{15, 15, 10, 15, 15, 15, 15, 15, 15, 0}, rows, hidden...)
+	return nil
 }
 
 func printState(ctx context.Context, r *run, g *admin.GroupDescription) error {
 	var assignor string
 	var node kadm.BrokerDetail
 	var failed error
+	epoch, targetEpoch := "-", "-"
 	if adm := kadm.NewClient(r.kafka); g.Type == "consumer" {
 		all, err := adm.DescribeConsumerGroups(ctx, g.Name)
 		assignor = all[g.Name].AssignorName
+		epoch, targetEpoch = fmt.Sprint(all[g.Name].Epoch), fmt.Sprint(all[g.Name].AssignmentEpoch)
 		node = all[g.Name].Coordinator
 		failed = cmp.Or(err, all[g.Name].Err)
 	} else {
@@ -248,10 +314,14 @@ func printState(ctx context.Context, r *run, g *admin.GroupDescription) error {
 	if failed != nil {
 		return failed
 	}
-	r.printTable([]int{15, 25, 20, 20, 0}, [][]string{
-		{"GROUP", "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY", "STATE", "#MEMBERS"},
+	var hidden []string
+	if !r.has("verbose") {
+		hidden = []string{"GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH"}
+	}
+	r.printColumns([]int{15, 25, 20, 20, 15, 25, 0}, [][]string{
+		{"GROUP", "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY", "STATE", "GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH", "#MEMBERS"},
 		{g.Name, fmt.Sprintf("%s:%d  (%d)", node.Host, node.Port, node.NodeID), cmp.Or(assignor, "-"), g.State,
-			fmt.Sprint(len(g.Members))}})
+			epoch, targetEpoch, fmt.Sprint(len(g.Members))}}, hidden...)
 	return nil
 }
 

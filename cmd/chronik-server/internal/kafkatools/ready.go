@@ -46,9 +46,13 @@ var clusterOptions = []option{
 	{"bootstrap-server b", one, serverOption.usage},
 	{"bootstrap-controller C", one, controllerOption.usage},
 	{"command-config c config", one, configOption.usage},
+	{"include-fenced-brokers", none, "list-endpoints: also list brokers that are down"},
 }
 
-func clusterID(r *run) error {
+func cluster(r *run) error {
+	if r.positionals[0] == "list-endpoints" {
+		return listEndpoints(r)
+	}
 	const line = "Cluster ID: %s\n"
 	if r.has(controllerOption.names) {
 		q, err := askController(r)

@@ -29,7 +29,7 @@ type Tool struct {
 	action  func(*run) error
 	// failure is the prefix with which errors are printed to standard output. If it is empty, they go to standard error.
 	failure string
-	// command is the only subcommand that is supported, with its arguments. others is Chronik's command for the rest.
+	// command is the supported subcommands, separated by |, and their arguments. others is Chronik's command for the rest.
 	command, others string
 }
 
@@ -42,7 +42,7 @@ var tools = []*Tool{
 	{name: "kafka-configs", options: configsOptions, action: configs},
 	{name: "kafka-acls", options: aclsOptions, action: acls, failure: "Error while executing ACL command: "},
 	{name: "kafka-get-offsets", options: offsetsOptions, action: getOffsets},
-	{name: "kafka-cluster", options: clusterOptions, action: clusterID, command: "cluster-id", others: "cluster remove-node"},
+	{name: "kafka-cluster", options: clusterOptions, action: cluster, command: "cluster-id|list-endpoints", others: "cluster remove-node"},
 	{name: "kafka-metadata-quorum", options: quorumOptions, action: describeQuorum, command: "describe", others: "cluster voter"},
 	{name: "cub", options: readyOptions, action: kafkaReady, command: "kafka-ready BROKERS SECONDS", others: "cluster health"},
 	{name: "ub", options: readyOptions, action: kafkaReady, command: "kafka-ready BROKERS SECONDS", others: "cluster health"},
@@ -105,7 +105,7 @@ func (r *run) execute(t *Tool, args []string) error {
 	r.arguments = parse(options, args)
 	command := strings.Fields(t.command)
 	switch {
-	case len(command) > 0 && len(r.positionals) > 0 && r.positionals[0] != command[0]:
+	case len(command) > 0 && len(r.positionals) > 0 && !slices.Contains(strings.Split(command[0], "|"), r.positionals[0]):
 		return term.Usage("only %s is supported; see also `chronik-server %s --help`", command[0], t.others)
 	case r.invalid != nil:
 		return r.invalid

@@ -40,6 +40,8 @@ func TestMistakesChangeNothing(t *testing.T) {
 		"topics --list --command-config missing":                           "no such file",
 		"consumer-groups --delete --group g --topic t":                     "--topic needs --reset-offsets",
 		"consumer-groups --delete --group g --dry-run":                     "--dry-run needs --reset-offsets",
+		"consumer-groups --delete-offsets --group g --all-topics":          "--topic is required",
+		"consumer-groups --delete-offsets --all-groups --topic t":          "exactly one --group",
 		"consumer-groups --list --state idle":                              "--state: invalid value",
 		reset:                                                              "--to-earliest or",
 		reset + "--to-latest --dry-run":                                    "exclude each other",
@@ -80,6 +82,15 @@ func TestConsumerCommitsWhatItPrinted(t *testing.T) {
 	}
 	expect("", consume, 0, "^1\nProcessed a total of 1 messages\n$")
 	expect("", "consumer-groups --describe --group g", 0, `g +t +0 +0 .*\ng +t +1 +1 .*\ng +t +2 +0 `)
+}
+
+func TestStockClientFiles(t *testing.T) {
+	expect := at(t, startNode(t).Addrs()[0])
+	const dir = " /opt/bitnami/kafka/config/"
+	expect("a\n", "console-producer --topic t --producer.config"+dir+"producer.properties", 0, "^$")
+	expect("", "console-consumer --topic t --from-beginning --max-messages 1 --consumer.config"+dir+"consumer.properties", 0, "^a\n")
+	expect("", "consumer-groups --list", 0, "^test-consumer-group\n$")
+	expect("", "topics --list --command-config"+dir+"client.properties", 1, "no such file")
 }
 
 func TestHealthChecksFailWithoutBroker(t *testing.T) {
