@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"slices"
 	"syscall"
 
@@ -82,21 +83,9 @@ func (s *Segments) Mend(m *Mend) (why string, err error) {
 		return "", err
 	}
 	defer func() { _ = stored.Close() }() // it is only read
-	var replaced []row
-	for k := range rows {
-		e := &m.Entries[k]
-		have := make([]byte, rows[k].length)
-		if n, _ := stored.ReadAt(have, rows[k].pos); rows[k].base >= 0 && (n < len(have) || crc32.Checksum(have, castagnoli) != rows[k].crc) {
-			if _, err := log.WriteAt(e.Data, rows[k].pos); err != nil {
-				return room(err)
-			}
-			replaced = append(replaced, rows[k])
-		}
-		if bad[k] {
-			if err := writeRow(idx, m.At+int64(k), &rows[k]); err != nil {
-				return room(err)
-			}
-		}
+	replaced, err := m.overwrite(log, idx, stored, rows, bad)
+	if err != nil {
+		return room(err)
 	}
 	if m.At+int64(len(rows)) == seg.Rows { // a repair that keeps failing halfway must not defeat the backoff
 		s.collector.retryNow()
@@ -105,6 +94,26 @@ func (s *Segments) Mend(m *Mend) (why string, err error) {
 		return "", err
 	}
 	return room(p.voidRefs(seg, replaced, m.Pos, pos))
+}
+
+// overwrite writes the batches that do not verify in stored, and the bad rows. It returns the rows of those batches.
+func (m *Mend) overwrite(log, idx vfs.File, stored io.ReaderAt, rows []row, bad []bool) (replaced []row, err error) {
+	for k := range rows {
+		e := &m.Entries[k]
+		have := make([]byte, rows[k].length)
+		if n, _ := stored.ReadAt(have, rows[k].pos); rows[k].base >= 0 && (n < len(have) || crc32.Checksum(have, castagnoli) != rows[k].crc) {
+			if _, err := log.WriteAt(e.Data, rows[k].pos); err != nil {
+				return nil, err
+			}
+			replaced = append(replaced, rows[k])
+		}
+		if bad[k] {
+			if err := writeRow(idx, m.At+int64(k), &rows[k]); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return replaced, nil
 }
 
 // readRow returns row i of an index, and whether it verifies.
