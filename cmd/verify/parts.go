@@ -14,6 +14,7 @@ type subject struct {
 	name     string
 	parts    int
 	packages string                // a pattern; the tests of a directory belong to the first subject that matches it
+	flags    string                // for the tests of those packages
 	list     func() ([]job, error) // the jobs of a subject without packages
 }
 
@@ -28,7 +29,8 @@ var toolchains = []string{"go1.26.8", "go1.27.5"}
 var subjects = []subject{
 	{name: "simulation", parts: 4, packages: "^actors/actortest$"},
 	{name: "clients", parts: 2, packages: "/e2e/clients$"},
-	{name: "durability", parts: 2, packages: "/e2e/(durability|remedies)$"},
+	{name: "durability", parts: 1, packages: "/e2e/durability$"},
+	{name: "remedies", parts: 1, packages: "/e2e/remedies$", flags: "-test.parallel 3"}, // one test, whose cases mostly wait
 	{name: "replication", parts: 4, packages: "/e2e/replication$"},
 	{name: "links", parts: 1, packages: "/e2e/links$"},
 	{name: "tables", parts: 2, packages: "/e2e/(tables|objectstore)$"},
@@ -134,7 +136,7 @@ func (s subject) jobs() ([]job, error) {
 	return testJobs(func(dir string) bool {
 		first := slices.IndexFunc(subjects, func(o subject) bool { return o.list == nil && regexp.MustCompile(o.packages).MatchString(dir) })
 		return subjects[first].name == s.name
-	}, "go test -c", "")
+	}, "go test -c", s.flags)
 }
 
 func (p part) jobs() (jobs []job, err error) {

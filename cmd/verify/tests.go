@@ -61,10 +61,10 @@ func testJobs(match func(dir string) bool, compile, flags string) ([]job, error)
 	for _, p := range packages {
 		program := `"$BUILT/` + p.name() + `"`
 		build := &job{name: "build-" + p.name(), script: fmt.Sprintf("%s -tags e2e -o %s ./%s", compile, program, p.dir)}
-		run := fmt.Sprintf("cd %s; CHRONIK_SUITE=quick,integration,extended %s -test.v -test.timeout 1h %s", p.dir, program, flags)
+		run := fmt.Sprintf("cd %s; CHRONIK_SUITE=quick,integration,extended %s -test.v -test.timeout 1h", p.dir, program)
 		var separate []string
 		for _, f := range p.functions {
-			j := job{name: p.name() + "." + f.name, script: run + " -test.run '^" + f.name + "$' -test.parallel 1", build: build}
+			j := job{name: p.name() + "." + f.name, script: run + " -test.run '^" + f.name + "$' -test.parallel 1 " + flags, build: build}
 			switch {
 			case f.calls("Alone("):
 				j.alone = true
@@ -81,7 +81,7 @@ func testJobs(match func(dir string) bool, compile, flags string) ([]job, error)
 			separate = append(separate, f.name)
 		}
 		skip := cmp.Or(strings.Join(separate, "|"), "none")
-		rest = append(rest, job{name: p.name(), script: run + " -test.skip '^(" + skip + ")$'", build: build})
+		rest = append(rest, job{name: p.name(), script: run + " -test.skip '^(" + skip + ")$' " + flags, build: build})
 	}
 	return slices.Concat(simulations, alone, extended, rest, integration), err
 }
