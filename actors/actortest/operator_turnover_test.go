@@ -90,9 +90,9 @@ func TestSimulationTurnover(t *testing.T) {
 
 func newTurnover(t *testing.T, seed uint64) *turnover {
 	nodes := []layout{{3, 0}, {3, 0}, {3, 0}, {3, 3}}[seed%4]
-	levels := [6]cluster.FeatureLevel{cluster.MaxLevel, cluster.Level5, cluster.Level4, cluster.Level6, cluster.Level5, cluster.Level4}
+	levels := []cluster.FeatureLevel{cluster.MaxLevel, cluster.Level5, cluster.Level4, cluster.Level6, cluster.Level5, cluster.Level4, cluster.Level7}
 	o := &turnover{unequal: unequal{newRestoreCluster(t, seed, nodes.brokers+nodes.controllers, nil, ObjectStoreURL)},
-		rand: rand.New(rand.NewPCG(seed, 0x7e2)), supported: levels[seed%6], retention: 24 * time.Hour}
+		rand: rand.New(rand.NewPCG(seed, 0x7e2)), supported: levels[seed%uint64(len(levels))], retention: 24 * time.Hour}
 	if nodes.controllers > 0 {
 		o.c.Dedicate(nodes.controllers)
 	}

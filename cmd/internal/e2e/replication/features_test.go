@@ -80,7 +80,7 @@ func describes(t *testing.T, addr, level string) error {
 		return fmt.Errorf("%w\n%s", err, out)
 	}
 	for _, w := range []string{"Feature: group.version SupportedMinVersion: 0 SupportedMaxVersion: 1 FinalizedVersionLevel: " + level,
-		"Feature: chronik.version SupportedMinVersion: 1 SupportedMaxVersion: 7 FinalizedVersionLevel: 7",
+		"Feature: chronik.version SupportedMinVersion: 1 SupportedMaxVersion: 8 FinalizedVersionLevel: 8",
 		"Feature: metadata.version SupportedMinVersion: 4.3-IV0 SupportedMaxVersion: 4.4-IV2 FinalizedVersionLevel: 4.4-IV2"} {
 		if !strings.Contains(strings.Join(strings.Fields(out), " "), w) {
 			return fmt.Errorf("%q is missing in\n%s", w, out)

@@ -30,7 +30,7 @@ func TestAdvertisedRanges(t *testing.T) {
 	asked := map[int16]exchange{}
 	levels := map[string]kmsg.ApiVersionsResponseFinalizedFeature{}
 	// Kafka does not have this one.
-	levels["chronik.version"] = kmsg.ApiVersionsResponseFinalizedFeature{MinVersionLevel: 7, MaxVersionLevel: 7}
+	levels["chronik.version"] = kmsg.ApiVersionsResponseFinalizedFeature{MinVersionLevel: 8, MaxVersionLevel: 8}
 	for _, x := range exchanges(t) {
 		if x.API != "ApiVersions" {
 			continue
