@@ -304,12 +304,20 @@ func (m *machine) mayEndV2(id kafka.ProducerID, epoch kafka.ProducerEpoch, commi
 		return kerror.InvalidProducerIDMapping, false
 	case f.epoch != epoch && !retry, m.restored():
 		return kerror.ProducerFenced, false
+	case retry && commit && f.timedOut():
+		// Kafka 4.4 answers INVALID_TXN_STATE, from which Kafka Streams does not recover (KAFKA-20785).
+		return kerror.ProducerFenced, false
 	case retry:
 		return f.ended(commit), false
 	case f.state != ongoing && commit:
 		return kerror.InvalidTxnState, false
 	}
 	return kerror.None, true
+}
+
+// timedOut reports whether the last transaction was aborted after its timeout.
+func (f *facts) timedOut() bool {
+	return f.state == completeAbort && f.updated-f.started >= int64(f.timeout)
 }
 
 // ended returns the code for a request to end a transaction that is over already.
