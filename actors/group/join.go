@@ -19,7 +19,7 @@ func (g *classicGroup) joinGroup(c *call, req *kmsg.JoinGroupRequest) {
 	switch {
 	case g.state == dead, g.closing:
 		g.refuseJoin(c, req.MemberID, kerror.CoordinatorNotAvailable)
-	case !g.room(req.MemberID):
+	case !g.room(req):
 		delete(g.pending, req.MemberID)
 		if m := g.byID[req.MemberID]; m != nil {
 			g.remove(m)
@@ -37,9 +37,12 @@ func (g *classicGroup) joinGroup(c *call, req *kmsg.JoinGroupRequest) {
 
 // room reports whether group.max.size lets a member join. While a rebalance is being prepared, only members
 // that have already joined count, so that a group that was too large shrinks to the limit.
-func (g *classicGroup) room(id string) bool {
+func (g *classicGroup) room(req *kmsg.JoinGroupRequest) bool {
 	limit := g.limits().maxSize
-	m := g.byID[id]
+	m := g.byID[req.MemberID]
+	if req.MemberID == "" && req.InstanceID != nil { // a static member that returns takes its own place
+		m = g.byID[g.static[*req.InstanceID]]
+	}
 	switch {
 	case limit <= 0, g.state == empty:
 		return true

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/group/consumer"
 	"chronik/protocol/kerror"
 )
 
@@ -188,4 +189,31 @@ func TestStaticMemberLeavesALargeGroup(t *testing.T) {
 			t.Errorf("%s lost its place: %v", id, code)
 		}
 	}
+}
+
+// TestStaticMemberReturnsToAFullGroup: it takes its own place (KAFKA-20601).
+func TestStaticMemberReturnsToAFullGroup(t *testing.T) {
+	r := newRig(t)
+	r.limits.consumer.MaxSize, r.limits.consumer.Downgrade = 1, false
+	member := func(id, instance string) *client {
+		return &client{r: r, id: id, instance: &instance, topics: []string{"t"}}
+	}
+	old := member("a", "i")
+	settleConsumers(t, old)
+	old.epoch = consumer.Away
+	old.beat()
+	if code := member("b", "other").beat(); code != kerror.GroupMaxSizeReached {
+		t.Errorf("another instance: %v", code)
+	}
+	settleConsumers(t, member("c", "i"))
+	r.joined(r.ask("d", staticJoin(9, "i", "")))
+
+	r = newRig(t)
+	r.limits.maxSize = 1
+	first := r.ask("a", staticJoin(9, "i", ""))
+	r.wait(2 * r.limits.initialDelay)
+	joined := r.joined(first)
+	r.ask("a", syncRequest(joined.MemberID, joined.Generation))
+	r.inState(stable)
+	r.joined(r.ask("b", staticJoin(9, "i", "")))
 }

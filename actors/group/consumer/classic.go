@@ -52,7 +52,7 @@ func InCommon[T any](lists [][]T, name func(T) string) func(string) bool {
 
 // MayJoin returns a Refusal if the group cannot accept a JoinGroup.
 func (d *Draft) MayJoin(req *kmsg.JoinGroupRequest) error {
-	if err := d.full(req.MemberID); err != nil {
+	if err := d.full(req.MemberID, req.InstanceID); err != nil {
 		return err
 	}
 	if !d.g.supports(req) {

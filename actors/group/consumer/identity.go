@@ -9,9 +9,11 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// full returns a Refusal for a new member if the group has reached its maximum size.
-func (d *Draft) full(id string) error {
-	if len(d.g.Members) >= d.limits.MaxSize && d.g.Members[id] == nil {
+// full returns a Refusal for a new member if the group has reached its maximum size. A static member that returns is
+// not new, although its id is.
+func (d *Draft) full(id string, instance *string) error {
+	known := d.g.Members[id] != nil || (instance != nil && d.g.Static[*instance] != "")
+	if len(d.g.Members) >= d.limits.MaxSize && !known {
 		return Refuse(kerror.GroupMaxSizeReached, "The consumer group has reached its maximum capacity of %d members.", d.limits.MaxSize)
 	}
 	return nil
@@ -20,7 +22,7 @@ func (d *Draft) full(id string) error {
 // admit returns the member that sent a heartbeat. If the heartbeat joins the group, that is a new member,
 // which is not stored yet.
 func (d *Draft) admit(req *kmsg.ConsumerGroupHeartbeatRequest) (*Member, error) {
-	if err := d.full(req.MemberID); err != nil {
+	if err := d.full(req.MemberID, req.InstanceID); err != nil {
 		return nil, err
 	}
 	id := req.MemberID
