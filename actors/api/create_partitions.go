@@ -3,7 +3,9 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/protocol/extension"
 	"chronik/protocol/kerror"
 )
 
@@ -30,6 +32,7 @@ func createPartitions(c *Call) {
 			count[t.Topic] = 0
 		} else {
 			g := message.GrowTopic{Name: t.Topic, Count: t.Count}
+			g.ReadFromStart = extension.FromStart(&t.UnknownTags) && c.Image().AtLeast(cluster.Level8)
 			if t.Assignment != nil {
 				g.Assignments = [][]int32{} // an empty assignment must be refused, unlike a missing one
 			}
@@ -54,6 +57,9 @@ func createPartitions(c *Call) {
 				code, text = got.Topics[i].Code, got.Topics[i].Message
 			}
 			resp.Topics[at].ErrorCode, resp.Topics[at].ErrorMessage = int16(code), nullable(text)
+			if code == kerror.None && want.Topics[i].ReadFromStart {
+				extension.SetFromStart(&resp.Topics[at].UnknownTags)
+			}
 			if code == kerror.None {
 				grown = append(grown, resp.Topics[at].Topic)
 			}

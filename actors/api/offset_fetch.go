@@ -1,9 +1,12 @@
 package api
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/cluster"
+	"chronik/actors/group"
 	"chronik/protocol/kerror"
 )
 
@@ -49,7 +52,7 @@ func offsetFetch(c *Call) {
 func (c *Call) fetchGroup(im *cluster.Image, req *kmsg.OffsetFetchRequest, g kmsg.OffsetFetchRequestGroup, then func(kmsg.OffsetFetchResponseGroup)) {
 	byID := req.Version >= 10
 	var unknown []kmsg.OffsetFetchResponseGroupTopic
-	mayBeUndeleted := false
+	mayBeUndeleted, mayBeAdded := false, false
 	if g.Topics != nil {
 		topics := []kmsg.OffsetFetchRequestGroupTopic{}
 		for _, t := range g.Topics {
@@ -63,6 +66,8 @@ func (c *Call) fetchGroup(im *cluster.Image, req *kmsg.OffsetFetchRequest, g kms
 			case len(im.ByFormerName[t.Topic]) > 0:
 				mayBeUndeleted = true
 			}
+			beyond := func(p int32) bool { return p >= 0 && topic.Partition(p) == nil }
+			mayBeAdded = mayBeAdded || (im.AtLeast(cluster.Level8) && slices.ContainsFunc(t.Partitions, beyond))
 			topics = append(topics, t)
 		}
 		g.Topics = topics
@@ -80,8 +85,15 @@ func (c *Call) fetchGroup(im *cluster.Image, req *kmsg.OffsetFetchRequest, g kms
 		}
 		then(x)
 	}
-	if mayBeUndeleted { // with outdated metadata the answer would be "no offset", and the consumer would reset its position
-		catchUpMetadata(c, commandPatience, func(bool) { c.askGroupAs(g.Group, &one, Patience, answer) })
+	// With outdated metadata the answer would be "no offset", and the consumer would reset its position.
+	if mayBeUndeleted || mayBeAdded {
+		catchUpMetadata(c, commandPatience, func(stale bool) {
+			if stale && mayBeAdded {
+				answer(group.Refuse(&one, kerror.CoordinatorNotAvailable))
+				return
+			}
+			c.askGroupAs(g.Group, &one, Patience, answer)
+		})
 		return
 	}
 	c.askGroupAs(g.Group, &one, Patience, answer)

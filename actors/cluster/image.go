@@ -195,6 +195,9 @@ type Topic struct {
 	Deletion    *SoftDeletion   `json:"Deletion,omitempty"`
 	FormerNames []FormerName    `json:"FormerNames,omitempty"`
 	RetainUntil kafka.Timestamp `json:"RetainUntil,omitempty"`
+	// ReadFromStart lists, in ascending order, the added partitions in which groups get offset 0 if they had offsets in the
+	// topic before. It needs feature level 8.
+	ReadFromStart []int32 `json:"ReadFromStart,omitempty"`
 }
 
 // Partition describes a partition: where its replicas should be, where its leader last reported them, and

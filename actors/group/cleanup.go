@@ -9,6 +9,7 @@ import (
 	"chronik/actors/coordinator"
 	"chronik/actors/message"
 	"chronik/protocol/kafka"
+	"chronik/wal"
 )
 
 // maxCleaning is how many idle groups a shard wakes for cleanups at a time.
@@ -19,6 +20,7 @@ const maxCleaning = 8
 type cleanup struct {
 	topics        []map[string]kafka.TopicID // that were deleted
 	expire, evict bool
+	grown         bool // one of its topics has added partitions
 }
 
 // cleanups is a shard's queue of idle groups that have a cleanup pending.
@@ -30,6 +32,7 @@ type cleanups struct {
 	expiry    ask.Handle // pending while there are idle groups
 	expiryAt  time.Time
 	retention time.Duration // at the last housekeeping
+	nextGroup wal.GroupID   // of the metadata, likewise
 }
 
 // clean adds to the cleanups of some idle groups.
@@ -138,6 +141,9 @@ func (g *machine) cleanUp(now time.Time, c *cleanup, evicted func()) {
 	g.now = now
 	for _, deleted := range c.topics {
 		g.forget(now, deleted)
+	}
+	if c.grown {
+		g.followTopics()
 	}
 	if c.expire {
 		g.expireOffsets()

@@ -65,12 +65,12 @@ func (s *offsetStore) commitRecords(req *kmsg.OffsetCommitRequest) []record {
 	}
 	records := make([]record, 0, partitionCount(req))
 	for _, t := range req.Topics {
-		stored := l.topics.StoredAs(t.TopicID)
+		stored, known := l.topics.StoredAs(t.TopicID), s.knownIn(&l, t.Topic)
 		for _, p := range t.Partitions {
 			if l.metadataTooLarge(p.Metadata) {
 				continue
 			}
-			v := committed{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, CommittedAt: now, ExpireAt: expireAt, TopicID: stored}
+			v := committed{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, CommittedAt: now, ExpireAt: expireAt, TopicID: stored, Known: known}
 			if p.Metadata != nil {
 				v.Metadata = *p.Metadata
 			}

@@ -118,6 +118,7 @@
 //	records.go, */records.go   record formats; package records has what the kinds of groups share
 //	memory.go                  what a group costs, and what is refused when the node's share is used up
 //	offset_moves.go            how offsets follow a topic that is soft-deleted or undeleted
+//	added_partitions.go        which groups get offset 0 in a topic's new partitions
 //	offset_copies.go           which offsets of a cluster link a group accepts
 //	rebalance.go, timers.go    classic groups: what ends a rebalance, and when members expire
 //	consumer_classic.go        consumer groups: members that use the classic protocol

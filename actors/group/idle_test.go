@@ -28,8 +28,8 @@ func TestPackedOffsetsAreEqual(t *testing.T) {
 	for range 300 {
 		table, got := offsetTable{}, offsetTable{}
 		for range r.IntN(30) {
-			table.set(pick(r, "t", "u"), int32(number()), committed{number(), int32(number()), pick(r, true, false), pick(r, "", "m"),
-				number(), pick[int64](r, noExpiry, 0), [16]byte{pick[byte](r, 0, 1)}, 0})
+			table.set(pick(r, "t", "u"), int32(number()), committed{number(), int32(number()), pick[int32](r, 0, 2), pick(r, true, false),
+				pick(r, "", "m"), number(), pick[int64](r, noExpiry, 0), [16]byte{pick[byte](r, 0, 1)}, 0})
 		}
 		for topic, partitions := range table.pack().topics() {
 			for partition, c := range partitions.all() {

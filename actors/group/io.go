@@ -40,6 +40,8 @@ type limits struct {
 	streams         streams.Limits
 	topics          consumer.Topics
 	renamed         renamedTopics
+	grown           grownTopics
+	memory          groupMemory
 	logOf           func(kafka.TopicID, int32) (wal.GroupID, bool) // the Raft group of a partition
 }
 

@@ -209,6 +209,13 @@ func forNewGroups(limit int64) int64 { return limit / 4 * 3 }
 
 func limitOf(n *actors.Node) int64 { return n.Usage.Limit(&n.Usage.Groups, n.Budget) }
 
+// groupMemory is a node's memory for groups. Its zero value is never full.
+type groupMemory struct{ node *actors.Node }
+
+func (m groupMemory) full() bool {
+	return m.node != nil && m.node.Usage.Groups.Used() >= limitOf(m.node)
+}
+
 // NewGroupLimit returns the memory of groups from which a node refuses new ones.
 func NewGroupLimit(n *actors.Node) int64 { return forNewGroups(limitOf(n)) }
 

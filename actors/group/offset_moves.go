@@ -61,9 +61,15 @@ func (s *offsetStore) moves(l *limits) (records []record) {
 	return records
 }
 
-// followTopics queues the moves of offsets, unless that was done for the present metadata.
+// followTopics queues the records that bring the offsets up to date with the metadata.
 func (g *machine) followTopics() {
 	l := g.limits()
+	g.storeMoves(&l)
+	g.storeStarts(&l)
+}
+
+// storeMoves queues the moves of offsets, unless that was done for the present metadata.
+func (g *machine) storeMoves(l *limits) {
 	if l.renamed.none() || g.offsets.followed == l.topics.Version() {
 		return
 	}

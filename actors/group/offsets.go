@@ -16,6 +16,7 @@ type offsetStore struct {
 	size      int64 // estimated memory of table
 	newest    int64 // the latest commit time
 	followed  int64 // the metadata version of the last followTopics
+	started   int64 // that of the last storeStarts
 	reporting bool  // changes go into the outbox, for the lag monitor; not while the log is replayed
 }
 

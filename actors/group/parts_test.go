@@ -194,7 +194,7 @@ func TestShareStatesRetryWhatFailed(t *testing.T) {
 	s := shareStates{groupIO: testIO()}
 	list := []share.Partition{{Topic: grouptest.IDOf("t"), Index: 0}, {Topic: grouptest.IDOf("t"), Index: 1}}
 	var outcomes []string
-	s.initialize(list, 3, func(share.Partition) int64 { return -1 }, func(made []share.Partition, failed map[share.Partition]int16) {
+	s.initialize(list, 3, false, func(share.Partition) int64 { return -1 }, func(made []share.Partition, failed map[share.Partition]int16) {
 		outcomes = append(outcomes, fmt.Sprint(slices.Equal(made, list[:1]), kerror.Code(failed[list[1]])))
 	})
 	asked := s.drain().shares

@@ -32,7 +32,8 @@ const noExpiry = -1
 type committed struct {
 	Offset      int64
 	LeaderEpoch int32
-	Copied      bool // by a cluster link
+	Known       int32 // the group has accounted for the added partitions below it; see added_partitions.go
+	Copied      bool  // by a cluster link
 	Metadata    string
 	CommittedAt int64
 	ExpireAt    int64
@@ -68,7 +69,9 @@ func offsetKey(group, topic string, partition int32) []byte {
 func offsetRecord(group, topic string, partition int32, c committed) record {
 	v := kmsg.NewOffsetCommitValue()
 	v.Version = offsetValueVersion
-	if c.ExpireAt != noExpiry {
+	if c.Known > 0 {
+		v.UnknownTags.Set(knownTag, encodeKnown(c))
+	} else if c.ExpireAt != noExpiry {
 		v.Version = offsetValueVersionExpires
 	}
 	v.Offset, v.LeaderEpoch, v.Metadata = c.Offset, c.LeaderEpoch, c.Metadata
@@ -179,7 +182,18 @@ func decodeOffset(key, value []byte) (fact, error) {
 		return fact{}, fmt.Errorf("offset value: %w", err)
 	}
 	f.Offset = &committed{Offset: v.Offset, LeaderEpoch: -1, Metadata: v.Metadata, CommittedAt: v.CommitTimestamp, ExpireAt: noExpiry, TopicID: v.TopicID}
-	v.UnknownTags.Each(func(tag uint32, _ []byte) { f.Offset.Copied = f.Offset.Copied || tag == copiedTag })
+	valid := true
+	v.UnknownTags.Each(func(tag uint32, value []byte) {
+		switch tag {
+		case copiedTag:
+			f.Offset.Copied = true
+		case knownTag:
+			valid = f.Offset.decodeKnown(value)
+		}
+	})
+	if !valid {
+		return fact{}, fmt.Errorf("offset value: invalid tagged field %#x", knownTag)
+	}
 	if v.Version >= 3 {
 		f.Offset.LeaderEpoch = v.LeaderEpoch
 	}

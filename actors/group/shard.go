@@ -134,6 +134,7 @@ func (s *shard) housekeep() {
 	s.forgetMentioned()
 	s.countMentions()
 	s.makeRoom(s.log.Box.Context())
+	s.startIdle(s.log.Box.Context())
 }
 
 func (s *shard) now() time.Time { return s.log.Now() }
@@ -156,7 +157,7 @@ func (s *shard) limits(id string) limits {
 		streams: streams.Limits{MaxSize: c.Groups.Streams.MaxSize, AssignmentInterval: own.Streams.AssignmentInterval, InitialDelay: own.Streams.InitialDelay,
 			Heartbeat: own.Streams.HeartbeatInterval, Session: own.Streams.SessionTimeout, Standbys: own.Streams.Standbys,
 			RackTags: own.Streams.RackTags, Descriptions: c.Groups.Streams.Descriptions, TaskOffsets: im.AtLeast(cluster.Level4)},
-		renamed: renamedTopics{im},
+		renamed: renamedTopics{im}, grown: grownTopics{im}, memory: groupMemory{s.node},
 		logOf: func(t kafka.TopicID, p int32) (wal.GroupID, bool) {
 			if x := im.ByID[t].Partition(p); x != nil {
 				return x.Group, true

@@ -2,6 +2,7 @@ package group
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 
 	"chronik/actors/group/consumer"
 	"chronik/actors/group/share"
+	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
 
@@ -21,6 +23,8 @@ type shareGroup struct {
 	memory       share.Memory
 	deadlines    deadlines
 	states       shareStates
+	// original is the number of partitions that a topic had when the group subscribed, until they all have state.
+	original map[kafka.TopicID]int32
 }
 
 func (g *shareGroup) apply(f *share.Fact) {
@@ -93,6 +97,7 @@ func (g *shareGroup) heartbeat(c *call, req *kmsg.ShareGroupHeartbeatRequest) (d
 	}
 	unmade := g.toMake(draft.Group())
 	if len(unmade) > 0 {
+		g.noteOriginal(draft.Group(), unmade)
 		draft.Initializing(unmade)
 	}
 	return g.decision(draft, r).then(func() { g.makeState(unmade) }), nil
@@ -108,12 +113,40 @@ func (g *shareGroup) toMake(group *share.Group) (out []share.Partition) {
 	return out
 }
 
+// noteOriginal records the size of the topics that the group is about to read for the first time.
+func (g *shareGroup) noteOriginal(group *share.Group, unmade []share.Partition) {
+	if g.original == nil {
+		g.original = map[kafka.TopicID]int32{}
+	}
+	for _, p := range unmade {
+		_, initializing := group.State.Initializing[p.Topic]
+		_, initialized := group.State.Initialized[p.Topic]
+		if !initializing && !initialized {
+			g.original[p.Topic] = p.Index + 1 // unmade is in order
+		}
+	}
+}
+
+// startOf returns the start offset of a new state: 0 in a partition that was added to a topic that the group knows, and
+// otherwise -1, which leaves it to share.auto.offset.reset. If a failover has lost original, a partition counts as added once
+// another one has state: the group may then get old records, but skips none.
+func (g *shareGroup) startOf(p share.Partition) int64 {
+	_, added := g.State.Initialized[p.Topic]
+	if n, ok := g.original[p.Topic]; ok {
+		added = p.Index >= n
+	}
+	if added {
+		return 0
+	}
+	return -1
+}
+
 // makeState asks the share coordinator to create the state of partitions.
 func (g *shareGroup) makeState(list []share.Partition) {
 	if len(list) == 0 || g.Group == nil {
 		return
 	}
-	g.states.initialize(list, g.Epoch, func(share.Partition) int64 { return -1 }, func(made []share.Partition, _ map[share.Partition]int16) {
+	g.states.initialize(list, g.Epoch, false, g.startOf, func(made []share.Partition, _ map[share.Partition]int16) {
 		g.noteMade(made, func(kerror.Code) {})
 	})
 }
@@ -139,6 +172,9 @@ func (g *shareGroup) noteMade(made []share.Partition, then func(kerror.Code)) {
 		for _, p := range made {
 			delete(g.states.making, p)
 		}
+		maps.DeleteFunc(g.original, func(t kafka.TopicID, _ int32) bool {
+			return g.Group == nil || len(g.State.Initializing[t].Partitions) == 0
+		})
 		then(code)
 	}
 	g.log.enqueue(&op{decide: func() []record {

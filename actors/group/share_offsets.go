@@ -143,7 +143,7 @@ func (g *shareGroup) alterOffsets(c *call, req *kmsg.AlterShareGroupOffsetsReque
 	draft.Ensure()
 	draft.Initializing(list)
 	return g.decision(draft, nil).then(func() {
-		g.states.initialize(list, g.Epoch, func(p share.Partition) int64 { return starts[p] }, func(made []share.Partition, failed map[share.Partition]int16) {
+		g.states.initialize(list, g.Epoch, true, func(p share.Partition) int64 { return starts[p] }, func(made []share.Partition, failed map[share.Partition]int16) {
 			again := kerror.None
 			for p, code := range failed {
 				where[p].ErrorCode, where[p].ErrorMessage = code, textOf(kerror.Code(code))

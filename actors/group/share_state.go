@@ -51,7 +51,8 @@ func (g *shareStates) askEnd(log wal.GroupID, then func(*message.ListOffsetsRepl
 
 // initialize asks the share coordinator to create the state of partitions, and calls then with the outcome.
 // Until then nothing else may request it, since that would create another state. list must not be empty.
-func (g *shareStates) initialize(list []share.Partition, epoch int32, start func(share.Partition) int64, then func(made []share.Partition, failed map[share.Partition]int16)) {
+// Unless reset is set, a repeated request changes nothing.
+func (g *shareStates) initialize(list []share.Partition, epoch int32, reset bool, start func(share.Partition) int64, then func(made []share.Partition, failed map[share.Partition]int16)) {
 	if g.making == nil {
 		g.making = map[share.Partition]time.Time{}
 	}
@@ -68,6 +69,9 @@ func (g *shareStates) initialize(list []share.Partition, epoch int32, start func
 		stored := g.limits().topics.StoredAs(p.Topic)
 		if stored != p.Topic { // the share coordinator's metadata may still have a mirror's predecessor
 			req.UnknownTags.Set(records.StorageTag, stored[:])
+		}
+		if !reset && x.StartOffset >= 0 { // -1 implies it
+			req.UnknownTags.Set(records.KeepTag, nil)
 		}
 		g.askShare(p, req, func(r *message.ShareReply) {
 			if g.limits().topics.StoredAs(p.Topic) != stored {

@@ -126,6 +126,8 @@ type (
 		Name        string    `json:"Name"`
 		Count       int32     `json:"Count"`
 		Assignments [][]int32 `json:"Assignments"`
+		// ReadFromStart adds the new partitions to the topic's ReadFromStart. It needs feature level 8.
+		ReadFromStart bool `json:"ReadFromStart,omitempty"`
 	}
 	// AlterConfigs changes configs incrementally.
 	AlterConfigs struct {

@@ -63,6 +63,7 @@ func apply(d *cluster.Image, r *record) {
 		if t := d.HeldByID(r.Partitions.Topic); t != nil {
 			grown := *t
 			grown.Partitions = append(append([]*cluster.Partition(nil), t.Partitions...), r.Partitions.Partitions...)
+			grown.ReadFromStart = slices.Concat(t.ReadFromStart, r.Partitions.ReadFromStart)
 			putTopic(d, &grown)
 		}
 	case r.Assigned != nil:

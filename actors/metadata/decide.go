@@ -385,7 +385,13 @@ func (d *decider) grow(g *message.GrowTopic) (kerror.Code, string) {
 	if err := d.admitGrowth(t, ps); err != nil {
 		return kerror.PolicyViolation, err.Error()
 	}
-	d.add(record{Partitions: &partitionsRecord{Topic: t.ID, Partitions: ps}})
+	added := &partitionsRecord{Topic: t.ID, Partitions: ps}
+	if d.im.AtLeast(cluster.Level8) && (g.ReadFromStart || d.broker.ReadNewPartitions) {
+		for p := have; p < g.Count; p++ {
+			added.ReadFromStart = append(added.ReadFromStart, p)
+		}
+	}
+	d.add(record{Partitions: added})
 	return kerror.None, ""
 }
 

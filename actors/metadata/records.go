@@ -68,6 +68,8 @@ type topicRecord struct {
 type partitionsRecord struct {
 	Topic      kafka.TopicID        `json:"Topic"`
 	Partitions []*cluster.Partition `json:"Partitions"`
+	// ReadFromStart is appended to the topic's. It needs feature level 8.
+	ReadFromStart []int32 `json:"ReadFromStart,omitempty"`
 }
 
 // configsRecord replaces all configs of a resource. Type is Kafka's number: 2 topic, 4 broker, 16

@@ -7,8 +7,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/actors/group/records"
 	"chronik/actors/message"
 	"chronik/actors/share/window"
+	"chronik/protocol"
 	"chronik/protocol/kerror"
 )
 
@@ -95,7 +97,8 @@ func decide(cur *facts, req kmsg.Request, now int64, exists bool) (next *facts, 
 		if !exists {
 			return cur, false, refused(kerror.UnknownTopicOrPartition)
 		}
-		if cur != nil && cur.stateEpoch == p.StateEpoch && p.StartOffset == uninitialized {
+		_, keep := protocol.Tag(&r.UnknownTags, records.KeepTag)
+		if cur != nil && cur.stateEpoch == p.StateEpoch && (keep || p.StartOffset == uninitialized) {
 			return cur, false, nil // a repeated request: the group may have moved on since the first
 		}
 		n := &facts{stateEpoch: p.StateEpoch, start: p.StartOffset, complete: unknownCount, created: now, written: now}

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/pace"
+	"chronik/actors/group/records"
 	"chronik/actors/share/window"
 	"chronik/protocol/kerror"
 )
@@ -158,5 +159,10 @@ func TestMadeAgain(t *testing.T) {
 		if next, _, no := decide(&facts{stateEpoch: 5, leaderEpoch: 7, start: 10}, req, 1, true); no != nil || next.start != want {
 			t.Errorf("made again to begin at %d: %+v, %v", start, next, no)
 		}
+	}
+	req.Topics[0].Partitions[0].StartOffset = 0
+	req.UnknownTags.Set(records.KeepTag, nil)
+	if next, write, _ := decide(&facts{stateEpoch: 5, start: 10}, req, 1, true); write || next.start != 10 {
+		t.Errorf("a repeated request for an added partition rewound it to %d", next.start)
 	}
 }

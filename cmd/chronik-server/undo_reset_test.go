@@ -79,7 +79,7 @@ func TestResetSources(t *testing.T) {
 	s.writeOld("a", 8, 2)
 	t.Chdir(t.TempDir())
 	writeFiles(t, map[string]string{"one": "\ufeffa,0,2\n\n", "many": "h,a,0,9\nh,b,1,0\nother,a,1,1\n", "typo": "a,0,1\na,7,1\n"})
-	s.ok("group reset g --from-file one --yes", "a 0 - 2 2")
+	s.ok("group reset g --from-file one --yes", "a 0 - 2 2", "skipping a-1: no offset is given")
 	s.ok("group reset h --from-file many --yes", "offset 9 is outside a-0", "reset 2 offsets")
 	s.fails("group reset g --from-file many --yes", "no offsets are given")
 	s.fails("group reset g --from-file typo --yes", "no partition 7")
@@ -91,7 +91,7 @@ func TestResetSources(t *testing.T) {
 
 	s.ok("group reset g --to-end --topic b --yes")
 	s.ok("group reset g --undo --yes")
-	s.ok("group reset g --to-end --yes", "reset 1 offset")
+	s.ok("group reset g --to-end --yes", "a 0 2 4 0 a 1 - 4 0", "reset 2 offsets")
 
 	change := admin.OffsetChange{TopicPartition: admin.TopicPartition{Topic: "a"}, Current: -1, New: 2}
 	offsets := admin.New(s.client()).Offsets
@@ -106,4 +106,14 @@ func TestResetSources(t *testing.T) {
 		t.Errorf("undoable: %v, %q", huge.Undoable, huge.NoUndo)
 	}
 	s.fails("group reset g --undo --yes", "no reset to undo")
+}
+
+func TestResetMovesPartitionsWithoutOffsets(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	s := linkSide{t, startNode(t)}
+	s.ok("topic create t other --partitions 6")
+	s.spread("t", 6, 10)
+	s.commitOffset(s.client(), "g", "t", 10)
+	s.ok("group reset g --to-time 1h --yes", "t 0 10 0 10", "t 5 - 0 10", "reset 6 offsets")
+	s.receive("the group", s.client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd())), 60)
 }

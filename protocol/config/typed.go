@@ -75,6 +75,7 @@ type Broker struct {
 	OffsetsSegmentBytes       int64
 	OffsetsRetention          time.Duration
 	OffsetsEvictAfter         time.Duration // negative: never
+	ReadNewPartitions         bool
 	OffsetsRetentionCheck     time.Duration
 	OffsetMetadataMaxBytes    int
 	AutoCreateTopics          bool

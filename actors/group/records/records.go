@@ -93,6 +93,9 @@ func (r *Reader) Tags(known ...func(*Reader)) { r.TagsWithStorageID(known...) }
 // StorageTag is the tagged field for a topic's StorageID, far above Kafka's tags. It needs feature level 4.
 const StorageTag = 0x4348
 
+// KeepTag is an empty tagged field of InitializeShareGroupState: a state with the request's epoch stays as it is.
+const KeepTag = 0x434c
+
 // TagsWithStorageID is Tags, and returns the field StorageTag, or zero.
 func (r *Reader) TagsWithStorageID(known ...func(*Reader)) (id [16]byte) {
 	for range r.Uvarint() {

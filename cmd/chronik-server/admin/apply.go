@@ -84,22 +84,6 @@ func (svc *TopicService) Find(ctx context.Context, names ...string) (map[string]
 	return out, nil
 }
 
-// Grow raises the number of a topic's partitions to total. Unlike AddPartitions, two calls cannot add too many.
-func (svc *TopicService) Grow(ctx context.Context, name string, total int) error {
-	r, err := svc.client.adm.UpdatePartitions(ctx, total, name)
-	if err = cmp.Or(err, explain(r[name].Err, r[name].ErrMessage)); err != nil {
-		return fmt.Errorf("cannot add partitions to topic %q: %w", name, err)
-	}
-	svc.awaitPartitions(ctx, name, func(n int) bool { return n >= total })
-	return nil
-}
-
-// CheckGrow returns why the cluster would refuse Grow, or nil.
-func (svc *TopicService) CheckGrow(ctx context.Context, name string, total int) error {
-	r, err := svc.client.adm.ValidateUpdatePartitions(ctx, total, name)
-	return cmp.Or(err, explain(r[name].Err, r[name].ErrMessage))
-}
-
 // RunsChronik reports whether the cluster is Chronik. The result is meaningless after an error.
 func (svc *ClusterService) RunsChronik(ctx context.Context) (bool, error) {
 	var v NodeVersion

@@ -106,6 +106,11 @@ func (svc *OffsetService) PlanOffsets(ctx context.Context, name string, offsets 
 	for i, x := range plan.Changes {
 		plan.moveTo(i, offsets[x.TopicPartition])
 	}
+	m, err := svc.client.Metadata(ctx, sortedKeys(byTopic(offsets))...)
+	if err != nil {
+		return nil, err
+	}
+	plan.skip(m.Topics.TopicsSet(), "no offset is given for it")
 	return plan, nil
 }
 
@@ -139,12 +144,18 @@ func (svc *OffsetService) addSkipped(ctx context.Context, plan *ResetPlan, topic
 			covered.Add(p.Topic, p.Partition)
 		}
 	}
-	for _, p := range partitionsOf(covered) {
-		if !planned.Lookup(p.Topic, p.Partition) {
-			plan.Skipped = append(plan.Skipped, SkippedPartition{p, fmt.Sprintf("group %q has no offset there", source)})
+	plan.skip(covered, fmt.Sprintf("group %q has no offset there", source))
+	return nil
+}
+
+// skip lists the partitions of covered that the plan does not change.
+func (p *ResetPlan) skip(covered kadm.TopicsSet, reason string) {
+	planned := newOffsets(p.Changes).TopicsSet()
+	for _, x := range partitionsOf(covered) {
+		if !planned.Lookup(x.Topic, x.Partition) {
+			p.Skipped = append(p.Skipped, SkippedPartition{x, reason})
 		}
 	}
-	return nil
 }
 
 // PlanDelete plans to delete a group's offsets in topics, which is as for PlanReset. The new offsets are -1.

@@ -44,7 +44,7 @@ func (p *ResetPlan) Lines() []string {
 }
 
 // PlanReset plans to move a group's offsets. topics lists the partitions of each topic, or none for all of them. If
-// topics is empty, the plan covers the partitions in which the group has offsets.
+// topics is empty, the plan covers all partitions of the topics in which the group has offsets.
 func (svc *OffsetService) PlanReset(ctx context.Context, name string, topics map[string][]int32,
 	to Position) (*ResetPlan, error) {
 	plan := &ResetPlan{Group: name, Type: "classic"}
@@ -65,6 +65,12 @@ func (svc *OffsetService) PlanReset(ctx context.Context, name string, topics map
 		plan.Exists = true
 		plan.Members = len(members)
 	}
+	if len(topics) == 0 {
+		topics = map[string][]int32{}
+		for p := range current {
+			topics[p.Topic] = nil
+		}
+	}
 	var set kadm.TopicsSet
 	for topic, only := range topics {
 		t, err := svc.client.topic(ctx, topic)
@@ -77,11 +83,6 @@ func (svc *OffsetService) PlanReset(ctx context.Context, name string, topics map
 		}
 		for _, p := range parts {
 			set.Add(topic, p.Partition)
-		}
-	}
-	if len(topics) == 0 {
-		for p := range current {
-			set.Add(p.Topic, p.Partition)
 		}
 	}
 	if len(set) == 0 {

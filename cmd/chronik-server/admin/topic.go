@@ -247,20 +247,17 @@ func (svc *TopicService) awaitPartitions(ctx context.Context, topic string, read
 	})
 }
 
-// AddPartitions adds partitions to a topic, and returns how many it then has.
-func (svc *TopicService) AddPartitions(ctx context.Context, name string, add int32) (int, error) {
+// AddPartitions adds partitions to a topic.
+func (svc *TopicService) AddPartitions(ctx context.Context, name string, add int32) (Growth, error) {
 	t, err := svc.userTopic(ctx, name, "add partitions to")
 	if err != nil {
-		return 0, err
+		return Growth{}, err
 	}
 	total := len(t.Partitions) + int(add)
 	if add < 1 || total != int(int32(total)) {
-		return 0, fail(ErrInvalid, "cannot add %d partitions to a topic that has %d", add, len(t.Partitions))
+		return Growth{}, fail(ErrInvalid, "cannot add %d partitions to a topic that has %d", add, len(t.Partitions))
 	}
-	if err := svc.Grow(ctx, name, total); err != nil {
-		return 0, err
-	}
-	return total, nil
+	return svc.Grow(ctx, name, total)
 }
 
 // CheckDelete returns an error if a topic does not exist, is internal, or has deletion protection.

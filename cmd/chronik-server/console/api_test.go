@@ -31,7 +31,7 @@ func TestTopics(t *testing.T) {
 	r.expect(400, "POST /topics", `{"nmae":"a"}`)
 	r.expect(400, "GET /topics?page=-1", "")
 	r.expect(400, "GET /topics?pgae=1", "")
-	equal(t, "total", fetch[partitionCount](r, "POST /topics/wide/partitions", `{"add":1}`).Total, 53)
+	equal(t, "total", fetch[admin.Growth](r, "POST /topics/wide/partitions", `{"add":1}`), admin.Growth{PartitionCount: 53, ReadFromStart: true})
 	r.expect(200, "POST /topics/wide/records", `{"partition":52,"value":{"text":"v"}}`)
 	r.expect(404, "POST /topics/wide/records", `{"partition":53,"value":null}`)
 

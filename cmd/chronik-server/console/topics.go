@@ -294,11 +294,6 @@ type morePartitions struct {
 	Add int32 `json:"add"`
 }
 
-type partitionCount struct {
-	Total int `json:"partition_count"`
-}
-
-func (c *call) addPartitions(in morePartitions) (partitionCount, error) {
-	total, err := c.admin.Topics.AddPartitions(c.ctx, c.r.PathValue("topic"), in.Add)
-	return partitionCount{total}, err
+func (c *call) addPartitions(in morePartitions) (admin.Growth, error) {
+	return c.admin.Topics.AddPartitions(c.ctx, c.r.PathValue("topic"), in.Add)
 }

@@ -6,8 +6,8 @@ import {may} from './rights.js';
 import {schemasTab} from './schemas.js';
 import {tableTab} from './tables.js';
 import {action, ask, askByName, badge, bytes, card, count, empty, field, fill, go, h, heading, input, link, listQuery, live,
-  menu, muted, notice, pager, pairs, planTable, plural, positionFields, positionOf, rate, rateOf, searchBox, sentence, sum, table,
-  tabs, toast, topicLink} from './ui.js';
+  menu, muted, notice, pager, pairs, planTable, plural, positionFields, positionOf, rate, rateOf, report, searchBox, sentence, sum,
+  table, tabs, toast, topicLink} from './ui.js';
 
 function createTopic() {
   const number = name => input(name, {type: 'number', min: 1, placeholder: 'The cluster\'s default'});
@@ -96,6 +96,7 @@ function addPartitions(view, name) {
     const result = await api('POST', `${topicPath(name)}/partitions`, {body: {add: Number(add)}});
     toast(`${name} has ${plural(result.partition_count, 'partition')}`);
     view.update({});
+    if (result.warning) report('Partitions added', notice('warning', sentence(result.warning)));
   });
 }
 

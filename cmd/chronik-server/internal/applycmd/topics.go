@@ -175,13 +175,21 @@ func (p *plan) resize(t topicDiff) *change {
 	}
 	c := &change{Action: "update", Kind: "topic", Name: t.Name, Line: t.line, Status: planned, irreversible: true, partitions: want - have,
 		Details: []string{fmt.Sprintf("partitions: %d -> %d", have, want)},
-		do:      func(ctx context.Context) error { return p.r.Client.Topics.Grow(ctx, t.Name, want) }}
+		do: func(ctx context.Context) error {
+			_, err := p.r.Client.Topics.Grow(ctx, t.Name, want)
+			return err
+		}}
 	if want < have {
 		c.fail("fewer partitions than it has; partitions cannot be removed, so correct the file")
 		return c
 	}
 	c.Details[0] += " (new records of a key may go to another partition)"
-	err := p.r.Do(func(ctx context.Context) error { return p.r.Client.Topics.CheckGrow(ctx, t.Name, want) })
+	growth, err := command.Query(p.r, func(ctx context.Context) (admin.Growth, error) {
+		return p.r.Client.Topics.CheckGrow(ctx, t.Name, want)
+	})
+	if growth.Warning != "" {
+		c.Warnings = append(c.Warnings, growth.Warning)
+	}
 	byOldRule := p.changesRules && errors.Is(err, kerr.PolicyViolation)
 	if err != nil && !byOldRule {
 		c.fail("%v", err)

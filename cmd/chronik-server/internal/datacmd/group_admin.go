@@ -47,7 +47,7 @@ func Group() command.Command {
 					command.String("to-group", "GROUP", "to the offsets of another group").Completing(command.GroupNames),
 					command.Once("from-file", "FILE", "to the offsets in lines of [GROUP,]TOPIC,PARTITION,OFFSET, as kafka-consumer-groups exports them"),
 					command.Bool("undo", "to the offsets before the last reset"),
-					command.Repeated("topic", "NAME[:P,…]", "a topic or some of its partitions, instead of all with offsets").
+					command.Repeated("topic", "NAME[:P,…]", "a topic or some of its partitions, instead of all topics with offsets").
 						Completing(command.TopicNames),
 					command.DryRun(),
 				},

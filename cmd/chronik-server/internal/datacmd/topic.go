@@ -303,14 +303,24 @@ func addPartitions(r *command.Run) error {
 	if err != nil || len(add) != 1 || add[0] == 0 {
 		return term.Usage("invalid number of partitions to add: %q; use a positive number", r.CLI.Args().Get(1))
 	}
-	total, err := command.Query(r, func(ctx context.Context) (int, error) { return r.Client.Topics.AddPartitions(ctx, name, add[0]) })
+	growth, err := command.Query(r, func(ctx context.Context) (admin.Growth, error) {
+		return r.Client.Topics.AddPartitions(ctx, name, add[0])
+	})
 	if err != nil {
 		return err
 	}
+	if growth.Warning != "" {
+		r.Note("warning: %s", growth.Warning)
+	}
 	return r.Show(struct {
-		Name           string `json:"name"`
-		PartitionCount int    `json:"partition_count"`
-	}{name, total}, func(s *term.Sheet) { s.Line("topic %s now has %s", name, term.Plural(total, "partition")) })
+		Name string `json:"name"`
+		admin.Growth
+	}{name, growth}, func(s *term.Sheet) {
+		s.Line("topic %s now has %s", name, term.Plural(growth.PartitionCount, "partition"))
+		if growth.ReadFromStart {
+			s.Line("groups with offsets in the topic read the new partitions from their start")
+		}
+	})
 }
 
 // deleteNamed deletes the topics or groups in the arguments, after check has accepted all of them. explain, unless

@@ -113,6 +113,9 @@ func resetOffsets(r *run) error {
 				term.Printable(name), g.State)
 			return err
 		}
+		if r.has("all-topics") && !r.has("from-file") {
+			skipUncommitted(r, plan)
+		}
 		for i := range plan.Changes {
 			switch x := &plan.Changes[i]; {
 			case r.has("shift-by") && x.Current < 0:
@@ -139,6 +142,16 @@ func resetOffsets(r *run) error {
 		printReset(r, rows)
 	}
 	return err
+}
+
+// skipUncommitted removes the partitions without an offset from a plan, as Kafka's --all-topics does, and names them.
+func skipUncommitted(r *run, plan *admin.ResetPlan) {
+	plan.Changes = slices.DeleteFunc(plan.Changes, func(x admin.OffsetChange) bool {
+		if x.Current < 0 {
+			r.warnf("WARN: skipping %s, where group %q has no offset; use --topic to include it\n", x.TopicPartition, plan.Group)
+		}
+		return x.Current < 0
+	})
 }
 
 func printReset(r *run, rows [][]string) {

@@ -68,6 +68,14 @@ func TestSpaceDoesNotWidenDeletion(t *testing.T) {
 	expect("", "topics --list --exclude-internal", 0, "^kept\n$")
 }
 
+func TestResetOfAllTopicsNamesWhatItSkips(t *testing.T) {
+	expect := at(t, startNode(t).Addrs()[0])
+	expect("", "topics --create --topic t --partitions 2", 0, "Created")
+	expect("", "consumer-groups --reset-offsets --group g --topic t:0 --to-earliest --execute", 0, "NEW-OFFSET")
+	expect("", "topics --alter --topic t --partitions 3", 0, "^$")
+	expect("", "consumer-groups --reset-offsets --group g --all-topics --shift-by 1 --dry-run", 0, `(?s)g +t +0 +0 *\ng +t +2 +0.*skipping t-1`)
+}
+
 func TestConsumerCommitsWhatItPrinted(t *testing.T) {
 	addr := startNode(t).Addrs()[0]
 	expect := at(t, addr)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/term"
 )
 
@@ -81,8 +82,12 @@ func topics(r *run) error {
 			if t.IsInternal {
 				return fmt.Errorf("cannot add partitions to topic %q: it is internal", t.Topic)
 			}
-			results, err := kadm.NewClient(r.kafka).UpdatePartitions(ctx, int(partitions), t.Topic)
-			return cmp.Or(err, brokerError(results[t.Topic].Err, results[t.Topic].ErrMessage))
+			resp, err := admin.GrowRequest(t.Topic, int(partitions)).RequestWith(ctx, r.kafka)
+			if err != nil || len(resp.Topics) == 0 {
+				return err
+			}
+			result := resp.Topics[0]
+			return brokerError(kerr.ErrorForCode(result.ErrorCode), *cmp.Or(result.ErrorMessage, new(string)))
 		})
 	}
 	if err := each(r, found.Names(), r.admin.Topics.CheckDelete); err != nil {

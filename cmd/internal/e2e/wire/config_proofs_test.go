@@ -34,6 +34,7 @@ var otherTests = map[string]proof{
 	"autopilot.settle.ms":                                {elsewhere: "actors/autopilot.TestBrakes"},
 	"autopilot.voters":                                   {elsewhere: "actors/actortest.TestAutopilotAdvisesThenSpreadsVoters"},
 	"offsets.eviction.min.idle.ms":                       {elsewhere: "actors/actortest.TestIdleStateGivesWayOnlyIfAllowed"},
+	"offsets.new.partitions.from.start":                  {elsewhere: "cmd/chronik-server.TestWhichGrowthGivesStartOffsets"},
 	"schema.registry.evict.deleted.subjects":             {elsewhere: "actors/registry.TestSoftDeletedSchemasStayByDefault"},
 	"log.zerofill.below.bytes.per.second":                {elsewhere: "actors/actortest.TestKeptFilesAreZeroFilledUnderLightLoad"},
 	"transactional.id.eviction.min.idle.ms":              {elsewhere: "actors/actortest.TestIdleStateGivesWayOnlyIfAllowed"},

@@ -1,0 +1,67 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/protocol/extension"
+)
+
+// Growth is the outcome of adding partitions to a topic.
+type Growth struct {
+	PartitionCount int `json:"partition_count"`
+	// ReadFromStart is true if groups with offsets in the topic get offset 0 in the new partitions.
+	ReadFromStart bool `json:"read_from_start"`
+	// Warning is set otherwise.
+	Warning string `json:"warning,omitempty"`
+}
+
+const skipWarning = "consumers with auto.offset.reset=latest skip the records that reach a new partition before they do; " +
+	"only Chronik at feature level 8 prevents that. Pause the producers until every group has rebalanced, " +
+	"or use auto.offset.reset=earliest"
+
+// Grow raises the number of a topic's partitions to total. Unlike AddPartitions, two calls cannot add too many.
+func (svc *TopicService) Grow(ctx context.Context, name string, total int) (Growth, error) {
+	growth, err := svc.createPartitions(ctx, name, total, false)
+	if err != nil {
+		return growth, fmt.Errorf("cannot add partitions to topic %q: %w", name, err)
+	}
+	svc.awaitPartitions(ctx, name, func(n int) bool { return n >= total })
+	return growth, nil
+}
+
+// CheckGrow returns what Grow would do, or why the cluster would refuse it.
+func (svc *TopicService) CheckGrow(ctx context.Context, name string, total int) (Growth, error) {
+	return svc.createPartitions(ctx, name, total, true)
+}
+
+// GrowRequest returns the request that Grow sends.
+func GrowRequest(name string, total int) *kmsg.CreatePartitionsRequest {
+	topic := kmsg.CreatePartitionsRequestTopic{Topic: name, Count: int32(total)}
+	extension.SetFromStart(&topic.UnknownTags)
+	req := kmsg.NewPtrCreatePartitionsRequest()
+	req.Topics = append(req.Topics, topic)
+	return req
+}
+
+func (svc *TopicService) createPartitions(ctx context.Context, name string, total int, validateOnly bool) (Growth, error) {
+	req := GrowRequest(name, total)
+	req.ValidateOnly = validateOnly
+	resp, err := req.RequestWith(ctx, svc.client.kafka)
+	if err != nil {
+		return Growth{}, err
+	}
+	if len(resp.Topics) != 1 {
+		return Growth{}, fmt.Errorf("the response has %d topics instead of 1", len(resp.Topics))
+	}
+	result := &resp.Topics[0]
+	if err := responseError(result.ErrorCode, result.ErrorMessage); err != nil {
+		return Growth{}, err
+	}
+	if !extension.FromStart(&result.UnknownTags) {
+		return Growth{PartitionCount: total, Warning: skipWarning}, nil
+	}
+	return Growth{PartitionCount: total, ReadFromStart: true}, nil
+}
