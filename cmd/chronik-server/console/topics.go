@@ -294,6 +294,9 @@ type morePartitions struct {
 	Add int32 `json:"add"`
 }
 
-func (c *call) addPartitions(in morePartitions) (admin.Growth, error) {
-	return c.admin.Topics.AddPartitions(c.ctx, c.r.PathValue("topic"), in.Add)
+type partitionCount admin.Growth
+
+func (c *call) addPartitions(in morePartitions) (partitionCount, error) {
+	growth, err := c.admin.Topics.AddPartitions(c.ctx, c.r.PathValue("topic"), in.Add)
+	return partitionCount(growth), err
 }
