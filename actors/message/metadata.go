@@ -46,6 +46,10 @@ type MetaCommand struct {
 	Deadline     time.Time
 }
 
+// SharedBarrier asks for a CmdBarrier that is shared with all who ask in the same tick. The reply is a MetaCommandReply.
+// It is for partition replicas, of which thousands ask at once when a node is replaced.
+type SharedBarrier struct{ ReplyTo }
+
 // MetaCommandReply answers MetaCommand. Reason is the error of the command as a whole (NOT_CONTROLLER,
 // REQUEST_TIMED_OUT, …). The results of its parts are in Body.
 type MetaCommandReply struct {

@@ -36,6 +36,21 @@ func (m *Metadata) catchUp(ctx actor.Context) {
 		Body: m.guard.assent.barrierBody(), Deadline: m.now.Add(barrierTimeout)})
 }
 
+// sendSharedBarrier sends one barrier for all SharedBarrier requests since the last tick. Each barrier costs a round of
+// heartbeats, so one for each partition would overload the metadata group until it loses its leader.
+func (m *Metadata) sendSharedBarrier(ctx actor.Context) {
+	senders := m.sharing
+	if len(senders) == 0 {
+		return
+	}
+	m.sharing = nil
+	m.box.Command(message.MetaCommand{Kind: message.CmdBarrier}, barrierTimeout, func(r *message.MetaCommandReply) {
+		for _, to := range senders {
+			m.answer(ctx, &pending{to: to}, r.Reason, r.Message, nil)
+		}
+	})
+}
+
 // warn has an outdated leader pause expiry on all nodes, without waiting for their next barriers. Earlier releases
 // ignore an answer that they have not asked for.
 func (m *Metadata) warn(ctx actor.Context) {

@@ -2,8 +2,8 @@
 // partitions, configs and producer id blocks.
 //
 //   - Owns: the cluster image.
-//   - Receives: MetaCommand and Reached from actors of this node; peerlink.Forward and warnings from the
-//     metadata actors of other nodes; Tick, ReleaseLog; Raft's messages through raftgroup.
+//   - Receives: MetaCommand, SharedBarrier and Reached from actors of this node; peerlink.Forward and warnings from
+//     the metadata actors of other nodes; Tick, ReleaseLog; Raft's messages through raftgroup.
 //   - Sends: every new image, published in the View, and ImagePublished to the broker actor, which spawns
 //     and stops replicas.
 //

@@ -91,6 +91,7 @@ type Metadata struct {
 	nonce     uint64 // of the entries that this process proposes
 	mark      levelMark
 	reached   []message.Reached // reports of this node's replicas since the last tick
+	sharing   []message.ReplyTo // senders of SharedBarrier since the last tick
 	current   bool              // the image is at least as new as the cluster's was when this node started
 	refreshes []*pending        // see confirmRefreshes
 	barrier   time.Time         // when this node last sent a barrier to find that out
@@ -157,6 +158,8 @@ func (m *Metadata) Receive(ctx actor.Context) {
 		m.command(ctx, x)
 	case *message.Reached:
 		m.reached = append(m.reached, *x)
+	case *message.SharedBarrier:
+		m.sharing = append(m.sharing, x.ReplyTo)
 	case *peerlink.Request:
 		x.Serve(ctx, peerlink.Forward.With(func(f message.ForwardMeta, reply func(message.ForwardMetaReply, error)) {
 			m.forwardedHere(ctx, x.From, &f, &pending{reply: reply})
@@ -418,6 +421,7 @@ func (m *Metadata) tick(ctx actor.Context, t *message.Tick) {
 	m.expire(ctx)
 	m.warn(ctx)
 	m.catchUp(ctx)
+	m.sendSharedBarrier(ctx)
 	m.confirmRefreshes(ctx)
 	m.register(ctx)
 	m.tellReached(ctx)

@@ -71,7 +71,7 @@ func (r *Replica) asWanted(ctx actor.Context) bool {
 	if r.target.current != r.epoch() {
 		if r.now.Sub(r.target.asked) >= tellAgain {
 			r.target.asked = r.now
-			ctx.Send(r.o.Node.Metadata(), &message.MetaCommand{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: uint64(r.epoch())}, Kind: message.CmdBarrier, Deadline: r.now.Add(tellAgain)})
+			ctx.Send(r.o.Node.Metadata(), &message.SharedBarrier{ReplyTo: message.ReplyTo{PID: ctx.Self(), Token: uint64(r.epoch())}})
 		}
 		return false
 	}

@@ -71,7 +71,7 @@ func (s *standIn) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *message.Reached:
 		s.reached++
-	case *message.MetaCommand:
+	case *message.SharedBarrier:
 		m.Send(ctx, &message.MetaCommandReply{Answered: message.Answered{Token: m.Token}})
 	}
 }
