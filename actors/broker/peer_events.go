@@ -27,6 +27,10 @@ func (b *Broker) peerMessage(ctx actor.Context) {
 	case *message.Adopt:
 		b.handleAdmission(ctx, m)
 	case *message.Gossip:
+		if m.Stopping {
+			b.peers.heardStopping(m.From)
+			return
+		}
 		b.node.View.SetFit(m.From, !m.Unfit)
 		for _, row := range m.Rows {
 			b.leaders.told(row.Group, new(row.Leadership)) // copied, so that one row does not keep the whole slice alive

@@ -7,6 +7,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -129,6 +132,40 @@ func (ps *peers) outcast() bool {
 // cluster forms, and when a node joins or is removed.
 const unreachableTicks = 50
 
+// restartTicks replaces unreachableTicks for a member that has shut down gracefully, or is in maintenance.
+const restartTicks = uint64(10 * time.Minute / tickEvery)
+
+// announceStop tells the connected members that this node is shutting down gracefully.
+func (ps *peers) announceStop(ctx actor.Context) {
+	if !ps.life.stopping || !ps.node.View.Image().AtLeast(cluster.Level8) {
+		return
+	}
+	for _, p := range ps.sorted() {
+		if p.up != nil && p.up.ClusterID != "" {
+			ctx.Send(p.pid, &message.Gossip{Stopping: true})
+		}
+	}
+}
+
+func (ps *peers) heardStopping(id kafka.NodeID) {
+	if p := ps.connected(id); p != nil {
+		p.stopping = true
+	}
+}
+
+// logDisconnect logs the end of a peer connection, and schedules the warning of warnIfUnreachable.
+func (ps *peers) logDisconnect(p *peer) {
+	n := ps.node.View.Image().Nodes[p.id]
+	inMaintenance := n != nil && n.Maintenance
+	planned := p.stopping || inMaintenance
+	ps.log.Info("peer disconnected", "peer", int32(p.id), "planned", planned)
+	p.lostAt = ps.life.ticks
+	p.warnAt = p.lostAt + unreachableTicks
+	if planned {
+		p.warnAt = p.lostAt + restartTicks
+	}
+}
+
 // warnIfUnreachable logs once per outage that a member has not reconnected.
 func (ps *peers) warnIfUnreachable(p *peer) {
 	if p.warnAt == 0 || ps.life.ticks < p.warnAt {
@@ -136,7 +173,7 @@ func (ps *peers) warnIfUnreachable(p *peer) {
 	}
 	p.warnAt = 0
 	if p.up == nil && !p.out && !ps.life.stopping && ps.node.View.Image().Nodes[p.id] != nil {
-		ps.log.Warn("peer unreachable", "peer", int32(p.id), "duration", unreachableTicks*tickEvery)
+		ps.log.Warn("peer unreachable", "peer", int32(p.id), "duration", time.Duration(ps.life.ticks-p.lostAt)*tickEvery)
 	}
 }
 

@@ -64,7 +64,9 @@ type peer struct {
 	registered string                 // the registered address when it was last compared with addr; "": not compared yet
 	up         *message.PeerUp        // nil: no link
 	since      uint64                 // the tick at which the link came up, or was created
+	lostAt     uint64                 // the tick at which the link went down
 	warnAt     uint64                 // the tick at which a lost link becomes a warning; 0: none
+	stopping   bool                   // it has announced a graceful shutdown on its latest link
 	refused    string                 // why there is no link
 	refusedAt  uint64                 // the tick of the last refusal
 	byUs       bool                   // this node refused the peer, not the other way round
@@ -208,6 +210,7 @@ func (ps *peers) linkUp(m *message.PeerUp) *peer {
 		return nil
 	}
 	p.up, p.since, p.refused, p.out = m, ps.life.ticks, "", false
+	p.stopping = false
 	ps.log.Info("peer connected", "peer", int32(m.Node), "cluster", m.ClusterID)
 	return p
 }
@@ -237,8 +240,7 @@ func (ps *peers) linkDown(m *message.PeerDown) bool {
 	if ps.life.stopping {
 		return false
 	}
-	ps.log.Info("peer disconnected", "peer", int32(m.Node))
-	p.warnAt = ps.life.ticks + unreachableTicks
+	ps.logDisconnect(p)
 	if m.Replica == 0 {
 		return false
 	}
@@ -342,6 +344,7 @@ func (ps *peers) closePeers(ctx actor.Context) {
 	if ps.raftListener != nil {
 		ps.raftListener.Close()
 	}
+	ps.announceStop(ctx)
 	ps.broadcast(ctx, &peerlink.Close{})
 }
 

@@ -32,7 +32,9 @@ type PeerClock struct {
 type Gossip struct {
 	From  kafka.NodeID
 	Unfit bool // the sender should not lead: its disk is full or does not answer
-	Rows  []GossipRow
+	// Stopping announces a graceful shutdown, from feature level 8 on. Such a message has no other content.
+	Stopping bool
+	Rows     []GossipRow
 }
 
 // GossipRow is one group's leadership.

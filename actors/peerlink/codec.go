@@ -273,10 +273,18 @@ func decodeRaft(out []*message.RaftMessage, b []byte) ([]*message.RaftMessage, e
 	return out, nil
 }
 
+// The sender's state in a gossip frame.
+const (
+	gossipUnfit    = 1
+	gossipStopping = 2
+)
+
 func encodeGossip(m *message.Gossip) []byte {
 	b := []byte{frameVersion, kindGossip, 0}
-	if m.Unfit {
-		b[2] = 1
+	if m.Stopping {
+		b[2] = gossipStopping
+	} else if m.Unfit {
+		b[2] = gossipUnfit
 	}
 	for _, row := range m.Rows {
 		l := &row.Leadership
@@ -292,7 +300,8 @@ func encodeGossip(m *message.Gossip) []byte {
 
 func decodeGossip(b []byte) (*message.Gossip, error) {
 	r := &reader{b: b}
-	out := &message.Gossip{Unfit: r.uint() == 1}
+	state := r.uint()
+	out := &message.Gossip{Unfit: state == gossipUnfit, Stopping: state == gossipStopping}
 	if r.bad {
 		return nil, errMalformed
 	}

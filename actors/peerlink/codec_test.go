@@ -107,6 +107,9 @@ func TestGossipAndChunkRoundTrip(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(got, sent) {
 		t.Fatalf("%+v %v", got, err)
 	}
+	if got, err := decodeGossip(encodeGossip(&message.Gossip{Stopping: true})[2:]); err != nil || !got.Stopping || got.Unfit {
+		t.Fatalf("%+v %v", got, err)
+	}
 	chunk := &message.SegmentChunk{Group: 7, Token: 8, Copied: segment.Copied{First: 5, FirstOffset: 50, Entries: []segment.SegmentEntry{
 		{Entry: wal.Entry{Index: 5, Term: 2, Data: bytes.Repeat([]byte("x"), 2000)}, BaseOffset: 50, LastOffset: 59, MaxTimestamp: 123, RowCRC: 77},
 		{Entry: wal.Entry{Index: 6, Term: 2}, BaseOffset: -1, LastOffset: -1, MaxTimestamp: -1, Roll: true, RowCRC: 78}}}}
