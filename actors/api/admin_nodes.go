@@ -60,7 +60,7 @@ func nodeStates(c *Call, _ *extension.None, reply respond[admincall.NodeStatesRe
 	vacated := im.Vacated()
 	for id, n := range im.Nodes {
 		out.Nodes[int32(id)] = admincall.NodeState{Maintenance: n.Maintenance, Removing: n.Removing, Cordoned: n.Cordoned,
-			Controller: n.ControllerOnly, Down: !c.View().Online(id), Vacated: vacated[id]}
+			Controller: n.ControllerOnly, Down: !c.View().Online(id), Vacated: vacated[id], Unfit: !c.View().Fit(id)}
 	}
 	count := func(g wal.GroupID, voters int) {
 		switch l := c.View().Leader(g); {
@@ -85,6 +85,9 @@ func nodeStates(c *Call, _ *extension.None, reply respond[admincall.NodeStatesRe
 		}
 	}
 	out.Voters, out.ForcedOut = len(im.MetaVoters), im.ForcedOut
+	if c.Config().AutoLeaderRebalance {
+		out.LeaderCheckMs = c.Config().LeaderImbalanceCheck.Milliseconds()
+	}
 	out.Outage = availability.Examine(c.View())
 	out.LeaderOutdated = c.View().LeaderOutdated.Load()
 	if paused := c.Client.Node.Health.Conditions.Of(health.RetentionPaused); len(paused) > 0 {

@@ -5,6 +5,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -34,8 +35,8 @@ func (rs *replicas) tickLeaderless() {
 		rs.leaderless[g] = true
 		if before[g] {
 			count++
-			if first == "" {
-				first = rs.running[g].name
+			if name := rs.running[g].name; first == "" || health.InternalLast(name, first) < 0 {
+				first = name
 			}
 		}
 	}

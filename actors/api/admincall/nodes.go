@@ -54,6 +54,8 @@ type NodeStatesResponse struct {
 	LeaderOutdated bool `json:"leader_outdated,omitempty"`
 	// ExpiryProblem says why nothing expires on the node that answers, or in the whole cluster.
 	ExpiryProblem string `json:"expiry_problem,omitempty"`
+	// LeaderCheckMs is how often leadership returns to preferred leaders; 0: never, or unknown.
+	LeaderCheckMs int64 `json:"leader_check_ms,omitempty"`
 }
 
 // NodeState holds a node's flags and the number of Raft groups that it leads, including the metadata log.
@@ -64,6 +66,7 @@ type NodeState struct {
 	Controller  bool `json:"controller,omitempty"` // a dedicated one
 	Down        bool `json:"down,omitempty"`
 	Vacated     bool `json:"vacated,omitempty"` // dead, and without replicas or a vote
+	Unfit       bool `json:"unfit,omitempty"`   // it takes no leaderships, because of its disk or network
 	Leaders     int  `json:"leaders"`
 	// Unreplicated is how many of Leaders have no other voter.
 	Unreplicated int `json:"unreplicated"`

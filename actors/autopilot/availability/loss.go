@@ -50,4 +50,6 @@ func (l Loss) String() string {
 	return strings.Join(parts, ", and ")
 }
 
-func sorted(names []string) []string { return slices.Sorted(slices.Values(names)) }
+func sorted(names []string) []string {
+	return slices.SortedFunc(slices.Values(names), health.InternalLast)
+}

@@ -10,6 +10,7 @@ import (
 	"chronik/actors/autopilot/quorum"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/node/health"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -82,7 +83,7 @@ func (c *Check) CanStop(nodes []kafka.NodeID) (*Verdict, error) {
 	}
 	a.relays(im)
 	a.metadata(im)
-	for _, name := range slices.Sorted(maps.Keys(im.Topics)) {
+	for _, name := range slices.SortedFunc(maps.Keys(im.Topics), health.InternalLast) {
 		a.topic(im, im.Topics[name])
 	}
 	return a.conclude(im), nil

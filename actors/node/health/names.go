@@ -20,3 +20,16 @@ func FirstOf(names []string, most int) string {
 	}
 	return text
 }
+
+// InternalLast orders the names of topics or partitions for a message. Those that begin with an underscore come last, since
+// the 50 partitions of __consumer_offsets would otherwise fill every shortened list.
+func InternalLast(a, b string) int {
+	internalA, internalB := strings.HasPrefix(a, "_"), strings.HasPrefix(b, "_")
+	switch {
+	case internalA == internalB:
+		return strings.Compare(a, b)
+	case internalA:
+		return 1
+	}
+	return -1
+}

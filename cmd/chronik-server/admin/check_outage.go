@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 
 	"chronik/actors/api/admincall"
@@ -47,6 +48,40 @@ func (e *examination) quorumAdvice() remedy.Advice {
 		return remedy.Advise("reconnect the nodes that are cut off, start any stopped nodes, and check again")
 	}
 	return remedy.Advise("if the other nodes are running, check the network and run doctor there; otherwise %s", availability.NoQuorum())
+}
+
+// separateDownNodes moves the nodes that neither this client nor the other nodes can reach from f.nodes to f.down. A node
+// without a quorum lists all brokers in its metadata, so being listed does not show that one runs.
+func (f *facts) separateDownNodes() {
+	f.nodes = slices.DeleteFunc(f.nodes, func(n nodeFacts) bool {
+		down := f.states.Nodes[n.id].Down && noAnswer(n.unreachable)
+		if down {
+			f.down = append(f.down, n.id)
+		}
+		return down
+	})
+	slices.Sort(f.down)
+}
+
+// noAnswer reports whether a connection or request got no answer at all, unlike a failed handshake or login.
+func noAnswer(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	dialFailed := ok && op.Op == "dial"
+	return dialFailed || errors.Is(err, context.DeadlineExceeded)
+}
+
+// downNote returns a clause that names the nodes that are down, or "".
+func (e *examination) downNote() string {
+	var names []string
+	for _, id := range slices.Concat(e.downControllers(), e.down) {
+		if e.cuts[id] == nil {
+			names = append(names, fmt.Sprint("node ", id))
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return "; down or unreachable: " + health.SomeOf(names)
 }
 
 func (e *examination) findDownNodes() {

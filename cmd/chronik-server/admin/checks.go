@@ -5,10 +5,12 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"chronik/actors/cluster"
@@ -24,6 +26,7 @@ const (
 	longTransaction   = 15 * time.Minute
 	rebalanceWindow   = 10 * time.Minute
 	manyRebalances    = 10
+	promptLeaderCheck = 15 * time.Minute
 	// maxFindings limits the number of findings per check.
 	maxFindings = 20
 )
@@ -94,6 +97,7 @@ func (e *examination) eachReport(check func(id int32, r *health.Report)) {
 func worstFirst(a, b Finding) int { return b.Severity.rank() - a.Severity.rank() }
 
 func diagnose(f *facts) *Report {
+	f.separateDownNodes()
 	r := &Report{Status: OK, Findings: []Finding{}}
 	for _, check := range checks {
 		e := examination{facts: f}
@@ -206,7 +210,7 @@ func checkNodes(e *examination) {
 	silent := errors.Is(e.quorumErr, errNoQuorum)
 	switch {
 	case reported, silent && asked && !hasQuorum:
-		e.advise(Critical, e.quorumAdvice(), "%v, so topics and configs cannot be changed", errNoQuorum)
+		e.advise(Critical, e.quorumAdvice(), "%v, so topics and configs cannot be changed%s", errNoQuorum, e.downNote())
 	case silent:
 		e.failed(errors.New("no answer about the metadata quorum"))
 	default:
@@ -277,7 +281,8 @@ func checkRedundancy(e *examination) {
 		needed = health.SafeReplicas
 	}
 	var offline, behind, fragile []string
-	for _, t := range e.topics.Sorted() {
+	for _, topic := range slices.SortedFunc(maps.Keys(e.topics), health.InternalLast) {
+		t := e.topics[topic]
 		few, before := false, len(offline)
 		for _, p := range t.Partitions.Sorted() {
 			if name := (TopicPartition{t.Topic, p.Partition}).String(); p.Leader < 0 {
@@ -304,10 +309,11 @@ func checkRedundancy(e *examination) {
 
 // checkLeaders compares each node's leader count with an even share of all partitions.
 func checkLeaders(e *examination) {
-	leads, total := map[int32]int{}, 0
+	leads, willLead, total := map[int32]int{}, map[int32]int{}, 0
 	for _, t := range e.topics {
 		for _, p := range t.Partitions {
 			leads[p.Leader]++
+			willLead[e.nextLeader(p)]++
 			total++
 		}
 	}
@@ -318,11 +324,34 @@ func checkLeaders(e *examination) {
 	share := float64(total) / float64(len(e.nodes))
 	for _, n := range e.nodes {
 		// A rebalance leaves pinned partitions alone.
-		if due := max(share, float64(e.states.Nodes[n.id].Pinned)); float64(leads[n.id]) > due+max(5, 0.3*share) {
-			e.advise(Warning, remedy.Advise("run %s", remedy.Rebalance.With()),
-				"node %d leads %d of %d partitions; an even share is %.0f", n.id, leads[n.id], total, share)
+		limit := max(share, float64(e.states.Nodes[n.id].Pinned)) + max(5, 0.3*share)
+		const problem = "node %d leads %d of %d partitions; an even share is %.0f"
+		switch {
+		case float64(leads[n.id]) <= limit:
+		case float64(willLead[n.id]) <= limit:
+			e.advise(Info, remedy.Advise("nothing; partitions return to their preferred leaders within about %v",
+				e.leaderCheck()), problem, n.id, leads[n.id], total, share)
+		default:
+			e.advise(Warning, remedy.Advise("run %s", remedy.Rebalance.With()), problem, n.id, leads[n.id], total, share)
 		}
 	}
+}
+
+func (f *facts) leaderCheck() time.Duration {
+	return time.Duration(f.states.LeaderCheckMs) * time.Millisecond
+}
+
+// nextLeader returns the node that will soon lead a partition without an operator's help.
+func (f *facts) nextLeader(p kadm.PartitionDetail) int32 {
+	prompt := f.leaderCheck() > 0 && f.leaderCheck() <= promptLeaderCheck
+	if !prompt || len(p.Replicas) == 0 {
+		return p.Leader
+	}
+	preferred := p.Replicas[0]
+	if !slices.Contains(InSync(p), preferred) || f.states.Nodes[preferred].Unfit {
+		return p.Leader
+	}
+	return preferred
 }
 
 func checkTransactions(e *examination) {

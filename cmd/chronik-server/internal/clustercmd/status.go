@@ -2,10 +2,12 @@ package clustercmd
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"chronik/actors/autopilot/availability"
 	"chronik/actors/autopilot/placement"
+	"chronik/actors/node/health"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
@@ -96,7 +98,8 @@ func statusOf(v *admin.View) *clusterStatus {
 	s := &clusterStatus{ClusterID: v.ClusterID, Controller: v.Controller, Nodes: []nodeStatus{}, Partitions: len(v.Parts), Reassignments: []reassignmentItem{},
 		UnderReplicated: partitionList{First: []string{}}, Leaderless: partitionList{First: []string{}}}
 	leads, holds := map[int32]int{}, map[int32]int{}
-	for _, p := range v.Parts {
+	byTopic := func(a, b *admin.PartView) int { return health.InternalLast(a.Topic, b.Topic) }
+	for _, p := range slices.SortedStableFunc(slices.Values(v.Parts), byTopic) {
 		leads[p.Leader]++
 		for _, r := range p.Replicas {
 			holds[r]++

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -65,6 +66,32 @@ func TestHealthyClusterLogsNoWarnings(t *testing.T) {
 
 	c.Nodes[2].Kill()
 	c.Nodes[0].WaitLine(t, `level=WARN msg="peer unreachable" peer=3`, time.Minute)
+}
+
+// TestRollingRestartIsQuiet: a stop that is graceful or in maintenance is no warning, unlike a later crash.
+func TestRollingRestartIsQuiet(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	c := e2e.StartCluster(t, 3)
+	e2e.CreateTopic(t, c.Addrs(), "events", 60, 3, nil)
+	c.AwaitInSyncEverywhere(t, "events")
+	first, second, third := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+	c.Command(t, []string{"maintenance", "on", "2"}, "in maintenance")
+	second.Kill()
+	first.WaitLine(t, `msg="peer disconnected" peer=2 planned=true`, time.Minute)
+	second.Restart(t)
+	c.AwaitInSyncEverywhere(t, "events")
+	c.Command(t, []string{"maintenance", "off", "2"}, "out of maintenance")
+	c.AwaitInSyncEverywhere(t, "events")
+	c.Command(t, []string{"doctor", "--skip", "fsync,disk,descriptors,security,storage,tasks"}, "info [leaders]")
+
+	third.Signal(syscall.SIGTERM)
+	third.WaitExit(t, time.Minute)
+	first.WaitLine(t, `msg="peer disconnected" peer=3 planned=true`, time.Minute)
+	second.Kill()
+	first.WaitLine(t, `level=WARN msg="peer unreachable" peer=2`, time.Minute)
+	if lines := linesMatching(first, `peer unreachable`); len(lines) != 1 {
+		t.Error(lines)
+	}
 }
 
 // TestLogOfASingleNode checks the banner, the log of the first consumer group, and that of incompatible clients.
