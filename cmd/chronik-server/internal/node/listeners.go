@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"chronik/actors/access/auth"
+	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
 	"chronik/protocol/config"
 )
@@ -51,6 +52,30 @@ func containerWarnings(s *config.Settings) []string {
 	}
 	return []string{"clients are sent to the container's own address, which the host may not reach, as with Docker " +
 		"Desktop; for clients on the host, add --advertised-addr localhost:PUBLISHED_PORT"}
+}
+
+// loginWarnings returns a text if a plaintext listener is bound beyond loopback.
+func loginWarnings(s *config.Settings) []string {
+	all, _ := s.Listeners()
+	for _, l := range all {
+		if l.Protocol != config.Plaintext || !(health.Port{Address: l.Addr()}).Exposed() {
+			continue
+		}
+		advice := "run " + remedy.Secure.With().String()
+		if !s.InImage { // a container's loopback address is out of reach
+			advice += ", or bind it to 127.0.0.1, as with --bind-addr"
+		}
+		return []string{fmt.Sprintf("anyone who can reach port %d can connect without a login; %s", l.Port, advice)}
+	}
+	return nil
+}
+
+// boundText describes a listen address. It begins with an address that can be connected to.
+func boundText(listen string) string {
+	if local := reachable(listen, "localhost"); local != listen {
+		return local + " and all other addresses of this machine"
+	}
+	return listen
 }
 
 // securedBanner ends the banner of a secured node, which might refuse the commands that the usual banner suggests.

@@ -290,7 +290,7 @@ func (n *server) banner(w io.Writer, took time.Duration) {
 	if s.Role == config.ControllerOnly {
 		fmt.Fprintln(w, "  Kafka clients: none (dedicated controller)")
 	} else {
-		fmt.Fprintf(w, "  Kafka clients: %s (advertised: %s)\n", reachable(n.handle.KafkaAddr, "localhost"), advertisedText(s))
+		fmt.Fprintf(w, "  Kafka clients: %s (advertised: %s)\n", boundText(n.handle.KafkaAddr), advertisedText(s))
 	}
 	printListeners(w, s)
 	if n.handle.RaftAddr != "" {
@@ -309,7 +309,11 @@ func (n *server) banner(w io.Writer, took time.Duration) {
 		_, _ = fmt.Fprintf(w, "  Ready:         [KafkaServer id=%d] started; Kafka Server started; "+
 			"Transitioning from RECOVERY to RUNNING\n", n.handle.NodeID)
 	}
-	for _, text := range notices(withEnrollment(s, n.auth.Enrollment())) {
+	cautions := notices(withEnrollment(s, n.auth.Enrollment()))
+	if !n.auth.Guarded() {
+		cautions = append(cautions, loginWarnings(s)...)
+	}
+	for _, text := range cautions {
 		fmt.Fprintf(w, "  Caution:       %s\n", text)
 	}
 	if node := n.handle.Node; s.Mode == config.RaftCluster && node != nil && len(node.View.Image().Nodes) == 0 {

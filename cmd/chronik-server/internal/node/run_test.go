@@ -150,3 +150,14 @@ func TestReachable(t *testing.T) {
 		}
 	}
 }
+
+func TestBannerAdmitsAnOpenPort(t *testing.T) {
+	for host, open := range map[string]bool{"0.0.0.0": true, "192.0.2.1": true, "127.0.0.1": false} {
+		if got := loginWarnings(&config.Settings{BindAddr: host, KafkaPort: 9092}); (len(got) > 0) != open {
+			t.Errorf("%s: %q", host, got)
+		}
+	}
+	if got := boundText("[::]:9092"); got != "localhost:9092 and all other addresses of this machine" {
+		t.Error(got)
+	}
+}
