@@ -12,7 +12,7 @@ const maxClientID = 255
 // Describe returns the client's identity as the reply to m.
 func (c *Client) Describe(m *message.DescribeConnection) *message.DescribeConnectionReply {
 	return &message.DescribeConnectionReply{Answered: message.Answered{Token: m.Token}, Principal: c.Principal,
-		Address: c.Address(), Listener: c.Listener, ClientID: c.id, Software: c.Software}
+		Address: c.Address(), Listener: c.Listener, ClientID: c.id, Software: c.Software, Protocol: string(c.Session.Protocol())}
 }
 
 // noteClientID keeps the beginning of the client id for Describe.

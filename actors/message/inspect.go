@@ -21,6 +21,8 @@ type DescribeConnection struct{ ReplyTo }
 type DescribeConnectionReply struct {
 	Answered
 	Principal, Address, Listener, ClientID, Software string
+	// Protocol is the security protocol that the connection uses, whatever its listener is named.
+	Protocol string
 }
 
 // ProduceTrace has the monotonic times at which a sampled batch passed each stage. It travels with AppendBatch and

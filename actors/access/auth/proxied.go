@@ -17,5 +17,5 @@ func (s *Service) AdmitProxied(anonymous bool, host string) *Session {
 	}
 	l := &Listener{Listener: s.Listeners[0].Listener}
 	l.Protocol = config.Plaintext // no handshake is left to do
-	return &Session{Listener: l, service: s, state: authenticated}
+	return &Session{Listener: l, service: s, state: authenticated, proxied: true}
 }

@@ -98,6 +98,7 @@ type Session struct {
 	state      state
 	frames     int // of the present login
 	headerless bool
+	proxied    bool // the client is one of the REST proxy
 	mechanism  *mechanism
 	exchange   exchange
 	user       string         // "" until the first login has succeeded
@@ -158,6 +159,18 @@ func (x *Session) Pending() bool { return x.pending.Load() }
 // Encrypted reports whether the connection uses TLS. x may be nil.
 func (x *Session) Encrypted() bool {
 	return x != nil && x.socket != nil && x.Listener.Protocol.TLS() && !x.unencrypted.Load()
+}
+
+// Protocol returns the security protocol that the connection uses. While a cluster is being secured, one listener serves two.
+// It is "" for a client of the REST proxy, and if x is nil.
+func (x *Session) Protocol() config.SecurityProtocol {
+	switch {
+	case x == nil, x.proxied:
+		return ""
+	case x.unencrypted.Load():
+		return config.Plaintext
+	}
+	return x.Listener.Protocol
 }
 
 // HasUsers reports whether the node tells its clients apart.

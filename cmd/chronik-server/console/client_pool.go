@@ -107,7 +107,7 @@ func (c *call) connect() error {
 		return nil
 	}
 	if c.route.method == http.MethodGet {
-		c.noteMissing("this node's metadata", shared.route())
+		c.noteMissing("the latest changes", shared.route())
 		return nil
 	}
 	local, cl, err := c.console.newClient(c.session.credential)

@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/message"
+	"chronik/protocol/config"
 )
 
 // maxListedConnections bounds the work and the size of one node's answer.
@@ -20,13 +21,18 @@ type connectedClient struct {
 	Principal   string `json:"principal"`
 	Address     string `json:"address"`
 	Listener    string `json:"listener"`
+	Protocol    string `json:"protocol"` // "" if unknown
 	ClientID    string `json:"client_id"`
 	Software    string `json:"software"`
 	Connections int    `json:"connections"`
 }
 
 func (c connectedClient) text() string {
-	return strings.Join([]string{c.ClientID, c.Principal, c.Address, c.Software, c.Listener}, " ")
+	listener := c.Listener
+	if listener == config.PlaintextListener && c.Protocol != "" { // it keeps this name after `cluster secure`
+		listener = ""
+	}
+	return strings.Join([]string{c.ClientID, c.Principal, c.Address, c.Software, listener, c.Protocol}, " ")
 }
 
 func (in *inspector) clients() (all []connectedClient, unlisted int) {
@@ -45,7 +51,7 @@ func (in *inspector) clients() (all []connectedClient, unlisted int) {
 	for _, future := range asked {
 		answer, _ := future.Result()
 		if r, ok := answer.(*message.DescribeConnectionReply); ok {
-			counts[connectedClient{int32(in.node.View.NodeID), r.Principal, r.Address, r.Listener, r.ClientID,
+			counts[connectedClient{int32(in.node.View.NodeID), r.Principal, r.Address, r.Listener, r.Protocol, r.ClientID,
 				r.Software[:min(len(r.Software), maxKey/4)], 0}]++
 		}
 	}

@@ -9,7 +9,9 @@ export function clientsPage(view) {
     ['Software', c => c.software || muted('unknown'), '', 'software'],
     ['Principal', c => c.principal, 'optional', 'principal'],
     ['Address', c => c.address, '', 'address'],
-    ['Listener', c => c.listener, 'optional', 'listener'],
+    // The default listener keeps the name PLAINTEXT after `cluster secure`.
+    ['Listener', c => c.listener === 'PLAINTEXT' ? muted('default') : c.listener, 'optional', 'listener'],
+    ['Protocol', c => c.protocol || muted('unknown'), 'optional', 'protocol'],
     ['Node', c => c.node, 'number', 'node'],
     ['Connections', c => count(c.connections), 'number', 'connections'],
   ], () => 'No clients to show.')];

@@ -215,9 +215,20 @@ export function redraw(element, ...content) {
 
 const usual = 5000;
 
+const gapsByPage = new WeakMap();
+
+/** Records what one part of a page lacks. The topmost part that lacks anything shows the gaps of all, in one notice. */
+function reportGaps(view, slot, gaps = []) {
+  const parts = gapsByPage.get(view.signal) ?? new Map();
+  gapsByPage.set(view.signal, parts.set(slot, gaps));
+  const lacking = [...document.querySelectorAll('.gaps')].filter(part => parts.get(part)?.length > 0);
+  const all = new Set(lacking.flatMap(part => parts.get(part)));
+  for (const part of parts.keys()) fill(part, part === lacking[0] && missing([...all]));
+}
+
 /** Shows draw(response) of a GET request, and repeats it while the view is open and the tab is visible. */
 export function live(view, path, query, draw, every = usual) {
-  const problem = h('div.stack'), content = h('div.stack', empty('Loading…'));
+  const problem = h('div.stack'), gaps = h('div.stack.gaps'), content = h('div.stack', empty('Loading…'));
   let running, loaded = false;
   const start = async () => {
     running?.abort();
@@ -229,11 +240,13 @@ export function live(view, path, query, draw, every = usual) {
         if (signal.aborted) return;
         const drawn = draw(data);
         if (!loaded || round === 0 || getSelection().isCollapsed) redraw(content, drawn);
-        fill(problem, missing(data.missing));
+        fill(problem);
+        reportGaps(view, gaps, data.missing);
         loaded = true;
       } catch (error) {
         if (signal.aborted) return;
         fill(problem, failure(error));
+        reportGaps(view, gaps);
         const final = error.status >= 400 && error.status < 500;
         if (!loaded || final) fill(content);
         if (final) return;
@@ -245,7 +258,7 @@ export function live(view, path, query, draw, every = usual) {
   };
   view.onUpdate.push(start);
   start();
-  return h('div.stack', problem, content);
+  return h('div.stack', problem, gaps, content);
 }
 
 export const listQuery = ({query: {sort, page}}) => ({sort, page});
