@@ -79,6 +79,8 @@
 //   - actors/node/background/scheduler.go: the locks of the rates of background work
 //   - actors/node/background/tasks.go: the lock of its progress
 //   - actors/node/divergence/divergence.go: the sets of diverged replicas and of objectors, and the lock of their files
+//   - actors/api/produce_problems.go: the lock of the refused and expired batches, which only reports read
+//   - actors/api/no_leader.go: the lock of the gaps between leaders, which decide only a log level
 //   - actors/peerlink/mesh.go: the lock of the table in which each link publishes its own row
 //   - actors/registry/cache.go: the lock of the schemas that connections and HTTP requests read
 //   - actors/netio: a reader per socket, and a writer while data is queued; accept loops, dials, timers

@@ -63,6 +63,16 @@ func groupRights(c *Call, r *admincall.GroupRightsRequest, reply respond[adminca
 	reply(&admincall.DeniedGroups{Denied: denied}, filter.stale)
 }
 
+func ownRight(c *Call, r *admincall.RightRequest, reply respond[admincall.RightResponse]) {
+	if !slices.Contains(r.Resource.Operations(), r.Operation) {
+		reply(nil, extension.Errorf(kerror.InvalidRequest, "%v is not an operation on %v", r.Operation, r.Resource))
+		return
+	}
+	filter := visibility{call: c}
+	allowed := filter.allows(gate.On(r.Resource, r.Operation), r.Name)
+	reply(&admincall.RightResponse{Denied: !allowed}, filter.stale)
+}
+
 // ownACLs returns the ACLs that decide the caller's requests, and notes on any other source of its rights.
 func ownACLs(c *Call, im *cluster.Image) (own []acl.ACL, notes []string) {
 	s := c.subject()

@@ -121,7 +121,7 @@ func TestAdminRowsAreComplete(t *testing.T) {
 			return // its handler filters by Describe
 		}
 		tooLarge := row.limit > extension.MaxRequest && row.name != admincall.EraseRows.Name
-		public := slices.Contains([]string{"release", "who-am-i", "own-denials", "quorum-contact"}, row.name)
+		public := slices.Contains([]string{"release", "who-am-i", "own-denials", "own-right", "quorum-contact"}, row.name)
 		if names[row.name] || tooLarge || len(row.needs) == 0 != public {
 			t.Errorf("a duplicate, too high a limit, or no permission: %+v", row)
 		}

@@ -44,6 +44,7 @@
 //	admin*.go      admin calls: admin.go enforces the calls of package admincall, admin_registry.go names the handlers
 //	registry.go    which APIs and versions are served
 //	address.go     the addresses of nodes that clients are told
+//	produce_problems.go  the refused and expired batches that `topic describe` shows
 //	fetch_wait.go  how a fetch waits for data, and why a response may be empty
 //	fetch_position.go  who may tell a consumer that its position does not exist
 //	fetch_cold.go  what a fetch reads from segments; fetch_lag.go decides whether that is paced

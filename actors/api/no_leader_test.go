@@ -7,35 +7,54 @@ import (
 	"testing"
 	"time"
 
-	"chronik/actors"
 	"chronik/actors/cluster"
-	"chronik/actors/env"
+	"chronik/protocol/kafka"
+	"chronik/wal"
 )
 
-// stopped is a clock that stands where the test puts it.
-type stopped struct {
-	env.Clock
-	at time.Duration
+// captureLog returns the buffer that gets the node's log from now on.
+func (d *desk) captureLog() *bytes.Buffer {
+	log := &bytes.Buffer{}
+	d.Node.Env.Log = slog.New(slog.NewTextHandler(log, nil))
+	return log
 }
 
-func (s *stopped) Monotonic() time.Duration { return s.at }
+// indexGroups fills the image's index of Raft groups.
+func (d *desk) indexGroups() *cluster.Topic {
+	im := *d.Node.View.Image()
+	topic := im.Topics["t"]
+	im.ByGroup = map[wal.GroupID]cluster.PartitionRef{}
+	for _, p := range topic.Partitions {
+		im.ByGroup[p.Group] = cluster.PartitionRef{Topic: topic, Partition: p}
+	}
+	d.Node.View.Publish(&im)
+	return topic
+}
 
-// TestNoLeaderLine: requests that find no leader are logged at most once a second.
+// TestNoLeaderLine: requests that find no leader are logged at most once a second, and only a long gap is a warning.
 func TestNoLeaderLine(t *testing.T) {
-	var log bytes.Buffer
-	clock := &stopped{}
-	node := &actors.Node{Env: &env.Env{Clock: clock, Log: slog.New(slog.NewTextHandler(&log, nil))}}
-	s, c := &Shared{}, &Call{Client: &Client{Node: node}}
-	for _, step := range []struct {
-		at    time.Duration
-		lines int
-	}{{0, 1}, {999 * time.Millisecond, 1}, {time.Second, 2}, {time.Minute, 3}} {
-		clock.at = step.at
+	d := newDesk(t)
+	log, p := d.captureLog(), d.indexGroups().Partitions[1]
+	for i, step := range []struct {
+		after time.Duration
+		term  wal.Term
+		level string
+	}{{0, 2, "INFO"}, {999 * time.Millisecond, 2, ""}, {time.Millisecond, 2, "INFO"}, {9 * time.Second, 2, "WARN"},
+		{time.Second, 3, "INFO"}, {time.Hour, 3, "INFO"}} {
+		log.Reset()
+		d.pass(step.after)
+		d.Node.View.SetLeader(p.Group, &cluster.Leadership{Term: step.term, Leader: kafka.NoNode})
 		for range 100 {
-			s.noLeader(c, &cluster.Partition{Group: 7})
+			d.client.Shared.noLeader(&Call{Client: d.client}, p)
 		}
-		if n := strings.Count(log.String(), `msg="No leader elected yet" raft_group=7`); n != step.lines || strings.Count(log.String(), "\n") != n {
-			t.Fatalf("after %v, not %d lines:\n%s", step.at, step.lines, &log)
+		got := log.String()
+		ok := strings.Count(got, "\n") == 1 && strings.Contains(got, "level="+step.level+` msg="No leader elected yet"`) &&
+			strings.Contains(got, "topic=t partition=1")
+		if step.level == "" {
+			ok = got == ""
+		}
+		if !ok {
+			t.Errorf("step %d: want %q, got %s", i, step.level, got)
 		}
 	}
 }

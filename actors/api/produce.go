@@ -98,9 +98,9 @@ func (p *produceCall) partition(i, j int) {
 		}
 		p.refuse(out, code, "")
 	case part == nil:
-		p.refuse(out, code, "")
+		p.refuseBatch(out, topic, claimedRecords(rp.Records), code, "")
 	case topic.Internal:
-		p.refuse(out, kerror.InvalidTopicException, "")
+		p.refuseBatch(out, topic, claimedRecords(rp.Records), kerror.InvalidTopicException, "")
 	case code != kerror.None:
 		p.notLeader(out, part, code)
 	default:
@@ -125,6 +125,7 @@ func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *clu
 			text += decompressionRemedy(p.im, fault.Limit)
 		}
 		p.refuse(out, fault.Code, text)
+		p.noteRefusal(topic, claimedRecords(raw), fault.Code, faultReason(fault))
 		if fault.WithLogStart() && p.req.Acks != 0 {
 			p.logStart(out, pid)
 		}
@@ -133,15 +134,15 @@ func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *clu
 	switch id := p.req.TransactionID; {
 	case !h.Transactional():
 	case id == nil:
-		p.refuse(out, kerror.TransactionalIDAuthorizationFailed, "")
+		p.refuseBatch(out, topic, h.RecordCount, kerror.TransactionalIDAuthorizationFailed, "")
 		return
 	case *id == "":
-		p.refuse(out, kerror.InvalidRequest, "")
+		p.refuseBatch(out, topic, h.RecordCount, kerror.InvalidRequest, "")
 		return
 	}
 	free, ok := p.hold(raw, valid)
 	if !ok {
-		p.refuse(out, kerror.MessageTooLarge, tooMuchRecompressed)
+		p.refuseBatch(out, topic, h.RecordCount, kerror.MessageTooLarge, tooMuchRecompressed)
 		return
 	}
 	timeout := time.Duration(max(p.req.TimeoutMillis, 0)) * time.Millisecond
@@ -151,7 +152,7 @@ func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *clu
 		// From version 12 on, the first batch for a partition adds it to the transaction (KIP-890).
 		m.Transaction = &message.Transaction{ID: *p.req.TransactionID, Add: p.req.Version >= 12, Abortable: p.req.Version >= 11}
 	}
-	if o := (outgoing{m, out, topic, part, pid}); schemaRules.Enabled() {
+	if o := (outgoing{m, out, topic, part, pid, summarize(&h, cfg, &options)}); schemaRules.Enabled() {
 		p.Client.schemas.route(p, schemaRules, o)
 	} else {
 		p.send(o)
@@ -166,6 +167,9 @@ func (p *produceCall) send(o outgoing) {
 		m.ReplyTo = message.ReplyTo{PID: p.host.Self()}
 		p.Client.sentUnconfirmed(part.Group)
 		p.Tell(pid, m)
+		if o.summary.expired {
+			p.noteExpired(o.topic, o.summary)
+		}
 		return
 	}
 	p.left++
@@ -213,19 +217,22 @@ func rules(cfg *config.Topic, topic *cluster.Topic, part *cluster.Partition, ver
 		MaxRecordBytes: cfg.MaxRecordBytes}
 }
 
-func (p *produceCall) appended(out *kmsg.ProduceResponseTopicPartition, part *cluster.Partition,
-	r *message.AppendBatchReply, ok bool) {
-	switch {
+func (p *produceCall) appended(w *appendWaiter, r *message.AppendBatchReply, ok bool) {
+	switch out := w.out; {
 	case !ok:
 		p.refuse(out, kerror.RequestTimedOut, "")
 	case r.Reason == kerror.NotLeaderOrFollower:
-		p.notLeader(out, part, r.Reason)
+		p.notLeader(out, w.part, r.Reason)
 	case r.Reason != kerror.None:
 		p.refuse(out, r.Reason, r.Message)
+		p.noteRefusal(w.topic, w.summary.records, r.Reason, w.reason(r))
 		out.LogStartOffset = int64(r.LogStartOffset)
 	default:
 		out.BaseOffset, out.LogAppendTime, out.LogStartOffset = int64(r.BaseOffset), int64(r.LogAppendTime), int64(r.LogStartOffset)
 		p.endTrace(r.Trace)
+		if w.summary.expired {
+			p.noteExpired(w.topic, w.summary)
+		}
 	}
 }
 
@@ -237,6 +244,13 @@ func (p *produceCall) refuse(out *kmsg.ProduceResponseTopicPartition, code kerro
 		return
 	}
 	out.ErrorCode, out.ErrorMessage = int16(code), nullable(text)
+}
+
+// refuseBatch is refuse for a batch that counts among its topic's problems.
+func (p *produceCall) refuseBatch(out *kmsg.ProduceResponseTopicPartition, topic *cluster.Topic, records int32,
+	code kerror.Code, text string) {
+	p.refuse(out, code, text)
+	p.noteRefusal(topic, records, code, text)
 }
 
 // notLeader refuses a batch for a partition that this node does not lead, and names the leader if there

@@ -18,6 +18,11 @@ type outgoing struct {
 	topic   *cluster.Topic
 	part    *cluster.Partition
 	replica *actor.PID
+	summary batchSummary
+}
+
+func (o outgoing) waiter(p *produceCall) appendWaiter {
+	return appendWaiter{call: p, out: o.out, topic: o.topic, part: o.part, summary: o.summary}
 }
 
 // schemaChecks is a connection's part of schema validation. While batches wait for their verdicts, no other request
@@ -95,6 +100,7 @@ func (p *produceCall) sendRefused(o outgoing, v validation.Verdict) {
 	if p.req.Acks == 0 {
 		o.Free()
 		p.refuse(o.out, v.Code, v.Text)
+		p.noteRefusal(o.topic, o.summary.records, v.Code, schemaReason)
 		return
 	}
 	p.left++
@@ -103,7 +109,9 @@ func (p *produceCall) sendRefused(o outgoing, v validation.Verdict) {
 		return o.AppendBatch
 	}
 	askWithin(p.Call, p.appendTimeout(), o.replica, build, func(r *message.AppendBatchReply, ok bool) {
-		p.appended(o.out, o.part, r, ok)
+		w := o.waiter(p)
+		w.violation = v.Code
+		p.appended(&w, r, ok)
 		if o.out.ErrorCode == int16(v.Code) {
 			o.out.ErrorMessage = &v.Text
 			addRecordErrors(o.out, v.Records)

@@ -5,19 +5,32 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/protocol/kerror"
 )
 
 // appendWaiter awaits the reply to one produced batch. The replica never sees it.
 type appendWaiter struct {
-	call *produceCall
-	out  *kmsg.ProduceResponseTopicPartition
-	part *cluster.Partition
+	call    *produceCall
+	out     *kmsg.ProduceResponseTopicPartition
+	topic   *cluster.Topic
+	part    *cluster.Partition
+	summary batchSummary
+	// violation is the error code of a batch that has failed schema validation, or None.
+	violation kerror.Code
+}
+
+// reason returns the text that the topic's problems show for a refusal.
+func (w *appendWaiter) reason(r *message.AppendBatchReply) string {
+	if r.Reason == w.violation {
+		return schemaReason
+	}
+	return r.Message
 }
 
 // Resume implements Continuation.
 func (w *appendWaiter) Resume(reply message.Reply) {
 	r, ok := reply.(*message.AppendBatchReply)
-	w.call.appended(w.out, w.part, r, ok)
+	w.call.appended(w, r, ok)
 	w.call.arrived()
 }
 
@@ -41,7 +54,7 @@ func (ws *appendWaiters) ask(p *produceCall, o outgoing) {
 	}
 	w := &ws.unused[0]
 	ws.unused = ws.unused[1:]
-	*w = appendWaiter{p, o.out, o.part}
+	*w = o.waiter(p)
 	ws.sending = o.AppendBatch
 	p.host.Ask(o.replica, p.appendTimeout(), ws.build, w)
 }

@@ -2,12 +2,12 @@ package api
 
 import (
 	"sync/atomic"
+	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
 	"chronik/actors/access/throttle"
 	"chronik/actors/node/budget"
-	"chronik/actors/node/loglimit"
 	"chronik/actors/registry/validation"
 )
 
@@ -25,7 +25,8 @@ type Shared struct {
 	shareNumbers  atomic.Uint64 // number of the newest share session
 	sessionIDs    atomic.Int32  // id of the newest fetch session
 	coldBytes     budget.Pool   // of responses that are being built or sent; see response_memory.go
-	noLeaderLog   loglimit.Limiter
+	problems      problemTable
+	leaderGaps    leaderGaps
 
 	throttle *throttle.Shared
 
@@ -39,6 +40,7 @@ type Shared struct {
 func NewShared(set *metrics.Set) *Shared {
 	s := &Shared{}
 	s.errors.set = set
+	s.problems.lines.Burst, s.problems.lines.Every = 10, 10*time.Second
 	set.RegisterMetricsWriter(s.topics.write)
 	s.throttle = throttle.NewShared(set)
 	s.recordsIn = set.GetOrCreateCounter("chronik_records_received_total")

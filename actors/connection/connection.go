@@ -216,6 +216,7 @@ func (c *Connection) dropFrom(i int) {
 // the connection, so that the producer notices and refreshes its metadata.
 func (c *Connection) refusedSilently(m *message.AppendBatchReply) {
 	if m.Token == 0 && m.Reason != kerror.None && !c.closing {
+		c.client.NoteSilentRefusal(m)
 		c.Close("rejected a batch with acks=0: " + m.Reason.String())
 	}
 }

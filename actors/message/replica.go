@@ -57,6 +57,9 @@ type AppendBatchReply struct {
 	LogAppendTime  kafka.Timestamp // NoTimestamp unless the topic uses LogAppendTime
 	LeaderEpoch    kafka.LeaderEpoch
 	Trace          *ProduceTrace // of the request, if its batch was appended
+	// Group and Records describe a refused batch, for a sender with acks=0, which remembers nothing about it.
+	Group   wal.GroupID
+	Records int32
 }
 
 // Fetch asks a replica for batches from Offset on. If there are none and Wait is not 0, it is parked until

@@ -8,5 +8,6 @@
 //	health       faults and measurements for `cluster doctor`, and their remedies
 //	loglimit     the rate of repeated log lines
 //	metric       the catalog of metrics, and their page
+//	recent       bounded tables of what producers recently did wrong, by topic
 //	replicaload  sizes and traffic of replicas, for the autopilot
 package node

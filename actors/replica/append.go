@@ -125,7 +125,8 @@ func refuseFrom(ctx actor.Context, v *view, m *message.AppendBatch, c kerror.Cod
 		m.Free()
 	}
 	m.Send(ctx, &message.AppendBatchReply{Answered: message.Answered{Token: m.Token}, Reason: c, Message: text, BaseOffset: kafka.NoOffset,
-		LogAppendTime: kafka.NoTimestamp, LogStartOffset: start, LeaderEpoch: v.epoch()})
+		LogAppendTime: kafka.NoTimestamp, LogStartOffset: start, LeaderEpoch: v.epoch(),
+		Group: v.o.Group, Records: m.Header.RecordCount})
 }
 
 // mayAppend checks everything except the producer's state.

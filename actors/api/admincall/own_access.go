@@ -26,6 +26,22 @@ type DeniedGroups struct {
 	Denied []string `json:"denied"`
 }
 
+// OwnRight tells whether the caller lacks a permission, without recording a denial. Commands ask it before a request that
+// they can do without.
+var OwnRight = &extension.Call[RightRequest, RightResponse]{Name: "own-right", Via: extension.Shared, Limit: large}
+
+// RightRequest names an operation on a resource, which need not exist.
+type RightRequest struct {
+	Operation acl.Operation    `json:"operation,omitempty"`
+	Resource  acl.ResourceType `json:"resource_type,omitempty"`
+	Name      string           `json:"name"`
+}
+
+// RightResponse answers OwnRight.
+type RightResponse struct {
+	Denied bool `json:"denied"`
+}
+
 // Access has the rights and limits of the caller.
 type Access struct {
 	// Notes name the rights that the caller has besides Rights, as those of a super user.

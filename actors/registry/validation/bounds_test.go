@@ -12,6 +12,7 @@ import (
 	"chronik/actors/env"
 	"chronik/actors/node/budget"
 	"chronik/actors/node/health"
+	"chronik/actors/node/recent"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/protocol/schemaapi"
@@ -27,11 +28,11 @@ func TestViolationsAreBounded(t *testing.T) {
 		}
 	}
 	first, last := v.of(kafka.TopicID{0}), v.of(kafka.TopicID{19})
-	if len(v.rows) != maxRows || first.Unlisted != 300 || last.Unlisted != 51 || last.Violations[maxTopicRows-2].Records != 150 {
-		t.Errorf("%d rows; unlisted: %d and %d", len(v.rows), first.Unlisted, last.Unlisted)
+	if v.rows.Len() != recent.MaxRows || first.Unlisted != 300 || last.Unlisted != 51 || last.Violations[recent.MaxTopicRows-2].Records != 150 {
+		t.Errorf("%d rows; unlisted: %d and %d", v.rows.Len(), first.Unlisted, last.Unlisted)
 	}
 	v.sweep(&cluster.Image{}, 0)
-	if len(v.rows)+len(v.topics) > 0 || v.conditions.Clear(health.SchemaViolations, "") {
+	if v.rows.Len()+len(v.topics) > 0 || v.conditions.Clear(health.SchemaViolations, "") {
 		t.Error("deleted topics are remembered")
 	}
 }

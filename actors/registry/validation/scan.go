@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
+	"chronik/actors/node/recent"
 	"chronik/actors/registry/registrycall"
 	"chronik/protocol/batch"
 	"chronik/protocol/kerror"
@@ -211,7 +211,7 @@ func (s *scan) fault(index int32, field int, cause schemaapi.Cause, err error) {
 	s.invalid++
 	s.steps -= faultSteps
 	v := &s.result
-	reason := func() string { return fieldNames[field] + ": " + clip(err.Error(), maxReason) }
+	reason := func() string { return fieldNames[field] + ": " + recent.Clip(err.Error(), recent.MaxReason) }
 	if i := slices.IndexFunc(v.tallies, func(t tally) bool { return t.cause == cause }); i >= 0 {
 		v.tallies[i].records++
 	} else {
@@ -236,12 +236,4 @@ func (s *scan) verdict(unavailable string) Verdict {
 		return overLimit(s.Count, s.exceeded)
 	}
 	return Undecided(s.Count, unavailable)
-}
-
-// clip truncates a text to about n bytes. A truncated result is a copy, so it does not keep the original alive.
-func clip(text string, n int) string {
-	if len(text) > n {
-		text = text[:n] + "…"
-	}
-	return strings.ToValidUTF8(text, "?")
 }

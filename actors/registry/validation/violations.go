@@ -3,23 +3,18 @@ package validation
 import (
 	"fmt"
 	"log/slog"
-	"slices"
+	"math"
 	"time"
 
 	"chronik/actors/cluster"
 	"chronik/actors/node/health"
+	"chronik/actors/node/recent"
 	"chronik/protocol/kafka"
 	"chronik/protocol/schemaapi"
 )
 
-const (
-	maxRows      = 1000 // of a node
-	maxTopicRows = 100
-	maxName      = 255 // bytes of a principal or client id
-	maxReason    = 600
-	// conditionLasts is how long a condition stays after its last record.
-	conditionLasts = 5 * time.Minute
-)
+// conditionLasts is how long a condition stays after its last record.
+const conditionLasts = 5 * time.Minute
 
 // violations remembers who sent records that did not pass, and keeps the conditions of their topics.
 type violations struct {
@@ -27,19 +22,12 @@ type violations struct {
 	log        *slog.Logger
 	since      time.Time
 	topics     map[kafka.TopicID]*topicViolations
-	rows       []*row // least recently seen first
+	rows       recent.Table[schemaapi.ViolationKey]
 }
 
 type topicViolations struct {
-	name     string
-	rows     map[schemaapi.ViolationKey]*row
-	unlisted int64
-	raised   map[health.Kind]time.Duration // when last; monotonic
-}
-
-type row struct {
-	schemaapi.Violation
-	topic *topicViolations
+	name   string
+	raised map[health.Kind]time.Duration // when last; monotonic
 }
 
 func newViolations(c *health.Conditions, log *slog.Logger, now time.Time) *violations {
@@ -49,20 +37,12 @@ func newViolations(c *health.Conditions, log *slog.Logger, now time.Time) *viola
 func (v *violations) add(b *Batch, p Producer, found tally, now time.Time, monotonic time.Duration) {
 	t := v.topics[b.TopicID]
 	if t == nil {
-		t = &topicViolations{name: b.Topic, rows: map[schemaapi.ViolationKey]*row{}, raised: map[health.Kind]time.Duration{}}
+		t = &topicViolations{name: b.Topic, raised: map[health.Kind]time.Duration{}}
 		v.topics[b.TopicID] = t
 	}
-	key := schemaapi.ViolationKey{Principal: clip(p.Principal, maxName), ClientID: clip(p.ClientID, maxName),
-		Mode: b.Mode(), Cause: found.cause}
-	r := t.rows[key]
-	if r == nil {
-		v.makeRoom(t)
-		r = &row{schemaapi.Violation{ViolationKey: key, FirstMs: now.UnixMilli()}, t}
-		t.rows[key] = r
-	}
-	v.rows = append(slices.DeleteFunc(v.rows, func(x *row) bool { return x == r }), r)
-	r.Records += int64(found.records)
-	r.LastMs = now.UnixMilli()
+	key := schemaapi.ViolationKey{Principal: recent.Clip(p.Principal, recent.MaxName),
+		ClientID: recent.Clip(p.ClientID, recent.MaxName), Mode: b.Mode(), Cause: found.cause}
+	r := v.rows.Add(b.TopicID, key, int64(found.records), now.UnixMilli())
 	r.Host = p.Host
 	r.Reason = found.reason
 
@@ -90,30 +70,12 @@ func conditionOf(b *Batch, found tally) (health.Kind, health.Condition) {
 		Advice:  fmt.Sprintf("`chronik-server topic violations %s` shows the producers and the reasons", b.Topic)}
 }
 
-// makeRoom evicts the least recently seen row if the topic or the node has reached its row limit.
-func (v *violations) makeRoom(t *topicViolations) {
-	i := 0
-	if len(t.rows) >= maxTopicRows {
-		i = slices.IndexFunc(v.rows, func(r *row) bool { return r.topic == t })
-	} else if len(v.rows) < maxRows {
-		return
-	}
-	r := v.rows[i]
-	r.topic.unlisted += r.Records
-	delete(r.topic.rows, r.ViolationKey)
-	v.rows = slices.Delete(v.rows, i, i+1)
-}
-
 func (v *violations) of(id kafka.TopicID) schemaapi.Violations {
-	out, t := schemaapi.Violations{SinceMs: v.since.UnixMilli()}, v.topics[id]
-	if t == nil {
-		return out
-	}
-	out.Unlisted = t.unlisted
-	for _, r := range v.rows {
-		if r.topic == t {
-			out.Violations = append(out.Violations, r.Violation)
-		}
+	rows, unlisted := v.rows.Of(id)
+	out := schemaapi.Violations{SinceMs: v.since.UnixMilli(), Unlisted: unlisted}
+	for _, r := range rows {
+		out.Violations = append(out.Violations, schemaapi.Violation{ViolationKey: r.Key, Records: r.Records,
+			FirstMs: r.FirstMs, LastMs: r.LastMs, Host: r.Host, Reason: r.Reason})
 	}
 	return out
 }
@@ -130,7 +92,7 @@ func (v *violations) sweep(im *cluster.Image, now time.Duration) {
 		}
 		if deleted {
 			delete(v.topics, id)
-			v.rows = slices.DeleteFunc(v.rows, func(r *row) bool { return r.topic == t })
 		}
 	}
+	v.rows.Prune(math.MinInt64, func(id kafka.TopicID) bool { return im.ByID[id] != nil })
 }

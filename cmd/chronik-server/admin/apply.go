@@ -14,6 +14,7 @@ import (
 
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
+	"chronik/protocol/acl"
 	"chronik/protocol/extension"
 	"chronik/protocol/sasl"
 )
@@ -65,7 +66,10 @@ func (svc *TopicService) Find(ctx context.Context, names ...string) (map[string]
 		return nil, fmt.Errorf("cannot fetch metadata: %w", err)
 	}
 	out, mirrors := map[string]FoundTopic{}, svc.client.Links.Mirrors(ctx, "")
-	moves, _ := svc.client.Replicas.Reassignments(ctx, nil) // without them, a replica that is being replaced counts twice
+	var moves []Reassignment // without them, a replica that is being replaced counts twice
+	if !svc.client.Access.DeniesOnCluster(ctx, acl.Describe) {
+		moves, _ = svc.client.Replicas.Reassignments(ctx, nil)
+	}
 	leaving := map[TopicPartition]int{}
 	for _, m := range moves {
 		leaving[m.TopicPartition] = len(m.Removing)

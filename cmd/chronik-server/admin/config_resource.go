@@ -144,7 +144,7 @@ func (svc *ConfigService) alterResource(ctx context.Context, kind ConfigKind, na
 func (svc *ConfigService) GroupWarnings(ctx context.Context, have []Config, change ConfigChange) map[string]string {
 	warnings := GroupLosses(have, change)
 	if queue := strings.TrimSpace(change.Set[config.DeadLetterTopic]); queue != "" {
-		configs, _ := svc.OfTopic(ctx, queue) // the warning covers a missing or unreadable topic
+		configs, _ := svc.ofTopicIfAllowed(ctx, queue) // the warning covers a missing or unreadable topic
 		if text := svc.client.DeadLetters.QueueWarning(ctx, queue, ValuesOf(configs)); text != "" {
 			warnings[config.DeadLetterTopic] = text
 		}

@@ -155,7 +155,7 @@ func (svc *DeadLetterService) queueNotices(ctx context.Context, group string, qu
 	ctx, cancel := context.WithTimeout(ctx, queue.timeout)
 	defer cancel()
 	name := queue.topic.Topic
-	configs, _ := svc.client.Configs.OfTopic(ctx, name) // reading letters does not require DescribeConfigs
+	configs, _ := svc.client.Configs.ofTopicIfAllowed(ctx, name) // reading letters does not require DescribeConfigs
 	if len(configs) > 0 && !acceptsLetters(ValuesOf(configs)) {
 		configured, err := svc.ConfiguredQueue(ctx, group)
 		if err == nil && configured == name {

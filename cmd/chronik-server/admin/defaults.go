@@ -119,7 +119,7 @@ func (svc *ConfigService) sampleRetention(ctx context.Context) map[string]string
 	names, _ := svc.client.Topics.Names(ctx)
 	names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, "_") }) // may be internal
 	for i := 0; i < min(len(names), sampledTopics) && len(out) < len(wanted); i++ {
-		configs, _ := svc.OfTopic(ctx, names[i])
+		configs, _ := svc.ofTopicIfAllowed(ctx, names[i])
 		if config.DelayOf(ValuesOf(configs)) > 0 { // its retention and timestamp type follow from the delay
 			continue
 		}

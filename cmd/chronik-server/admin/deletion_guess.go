@@ -123,7 +123,7 @@ func (svc *RetentionService) guessTopics(ctx context.Context, changes map[string
 	losses := make([][]config.Loss, len(names))
 	parallel(len(names), concurrency, func(i int) {
 		x := changes[names[i]]
-		described, err := svc.client.Configs.OfTopic(ctx, names[i])
+		described, err := svc.client.Configs.ofTopicIfAllowed(ctx, names[i])
 		switch {
 		case errors.Is(err, ErrNotFound):
 		case err != nil:

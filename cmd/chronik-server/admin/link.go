@@ -15,6 +15,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/link/checklist"
 	"chronik/actors/node/health/remedy"
+	"chronik/protocol/acl"
 	"chronik/protocol/extension"
 )
 
@@ -121,9 +122,12 @@ func (m *TopicMirror) String() string {
 func (svc *LinkService) Mirrors(ctx context.Context, topic string) map[string]*TopicMirror {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout(ctx, 2*time.Second))
 	defer cancel()
+	out := map[string]*TopicMirror{}
+	if svc.client.Access.DeniesOnCluster(ctx, acl.Describe) {
+		return out
+	}
 	resp, _ := extension.Do(ctx, svc.client.toCluster(), admincall.LinkStatus,
 		admincall.LinkStatusRequest{Topics: regexp.QuoteMeta(topic)})
-	out := map[string]*TopicMirror{}
 	for _, l := range resp.Links {
 		for _, t := range l.Topics {
 			if t.State != cluster.Promoted {

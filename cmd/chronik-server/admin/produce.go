@@ -86,7 +86,7 @@ func (svc *RecordService) NewProducer(ctx context.Context, topic string, timeout
 	}
 	p := &Producer{admin: svc.client, exact: svc.newBatchWriter(topic), topic: topic, timeout: timeout,
 		partitions: int32(len(t.Partitions))}
-	configs, _ := svc.client.Configs.OfTopic(ctx, topic)
+	configs, _ := svc.client.Configs.ofTopicIfAllowed(ctx, topic)
 	if i := slices.IndexFunc(configs, func(x Config) bool { return x.Name == "max.message.bytes" }); i >= 0 {
 		p.limit, _ = strconv.Atoi(deref(configs[i].Value))
 	}
@@ -234,6 +234,7 @@ func (p *Producer) finished(number int64, err error) {
 		err = fmt.Errorf("%w; use milliseconds since 1970, within the topic's message.timestamp.{before,after}.max.ms", err)
 	}
 	if err != nil {
+		err = p.admin.Records.explainDeniedWrite(p.failed, p.topic, err)
 		p.fail(fmt.Errorf("cannot write record %d: %w", number, err))
 		return
 	}
@@ -299,7 +300,7 @@ func (svc *RecordService) ProduceOne(ctx context.Context, r *kgo.Record, partiti
 	select {
 	case err := <-result:
 		_, err = invalid.explain(r.Partition, err)
-		return err
+		return svc.explainDeniedWrite(ctx, r.Topic, err)
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -308,7 +309,8 @@ func (svc *RecordService) ProduceOne(ctx context.Context, r *kgo.Record, partiti
 // ProduceParsed is ProduceOne for a parsed record. It returns where the record was stored.
 func (svc *RecordService) ProduceParsed(ctx context.Context, topic string, r Record) (partition int32, offset int64, err error) {
 	if r.overflows() {
-		return svc.newBatchWriter(topic).write(ctx, r)
+		partition, offset, err = svc.newBatchWriter(topic).write(ctx, r)
+		return partition, offset, svc.explainDeniedWrite(ctx, topic, err)
 	}
 	record := r.kafka()
 	record.Topic = topic

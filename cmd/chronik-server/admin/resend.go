@@ -235,7 +235,11 @@ func (r *resender) checkTarget(ctx context.Context, named bool) error {
 		return err
 	}
 	const overwrites = "an old record would replace the newer value of its key"
-	switch configs, err := r.client.Configs.OfTopic(ctx, r.To); {
+	read := r.client.Configs.OfTopic
+	if named {
+		read = r.client.Configs.ofTopicIfAllowed
+	}
+	switch configs, err := read(ctx, r.To); {
 	case err != nil && !named:
 		return err
 	case compacts(configs) && !named:

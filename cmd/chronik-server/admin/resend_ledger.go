@@ -127,7 +127,7 @@ func (svc *DeadLetterService) missingLedger(ctx context.Context, queue string, t
 	}
 	err := svc.client.Topics.CheckCreate(ctx, t)
 	if errors.Is(err, kerr.PolicyViolation) { // a rule may cap retention; with the queue's, ranges outlive their letters
-		if configs, errQueue := svc.client.Configs.OfTopic(ctx, queue); errQueue == nil {
+		if configs, errQueue := svc.client.Configs.ofTopicIfAllowed(ctx, queue); errQueue == nil {
 			t.Configs = map[string]string{"cleanup.policy": "compact,delete", "retention.bytes": "-1", "retention.ms": ValuesOf(configs)["retention.ms"]}
 			err = svc.client.Topics.CheckCreate(ctx, t)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/cmd/chronik-server/internal/term"
+	"chronik/protocol/acl"
 	"chronik/protocol/config"
 )
 
@@ -133,6 +134,9 @@ func usualQueuePrefix() string { return config.Default().Groups.Share.DeadLetter
 // queuePrefix returns the required prefix of dead-letter topic names. known is false if the broker config is unreadable, as
 // it is for a team's owner.
 func (svc *DeadLetterService) queuePrefix(ctx context.Context) (prefix string, known bool) {
+	if svc.client.Access.DeniesOnCluster(ctx, acl.DescribeConfigs) {
+		return "", false
+	}
 	node, _ := svc.client.Configs.OfNode(ctx, AllNodes)
 	prefix, known = ValuesOf(node)[config.DeadLetterPrefix]
 	return prefix, known
@@ -177,7 +181,7 @@ func stallWarning(queue string) string {
 func (svc *DeadLetterService) TopicWarnings(ctx context.Context, topic string, change *ConfigChange) (warnings []string) {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
-	have, err := svc.client.Configs.OfTopic(ctx, topic)
+	have, err := svc.client.Configs.ofTopicIfAllowed(ctx, topic)
 	likelyQueue := acceptsLetters(ValuesOf(have)) || strings.HasPrefix(topic, usualQueuePrefix())
 	if err != nil || !likelyQueue { // spares ordinary topics a request per group
 		return nil
@@ -193,16 +197,7 @@ func (svc *DeadLetterService) TopicWarnings(ctx context.Context, topic string, c
 	if warning == "" {
 		return nil
 	}
-	groups, err := svc.client.Configs.ConfiguredNames(ctx, GroupConfigs)
-	if err != nil { // that listing needs a right on the cluster
-		visible, _ := svc.client.Groups.List(ctx)
-		for _, g := range visible {
-			if g.Type == "share" {
-				groups = append(groups, g.Name)
-			}
-		}
-	}
-	for _, group := range groups {
+	for _, group := range svc.configuredGroups(ctx) {
 		configs, _ := svc.client.Configs.OfResource(ctx, GroupConfigs, group)
 		if ValuesOf(configs)[config.DeadLetterTopic] == topic {
 			warnings = append(warnings, fmt.Sprintf("dead letters of group %q: %s", group, warning))
@@ -231,4 +226,21 @@ func (svc *DeadLetterService) SetUpRetries(ctx context.Context, p *RetryPlan) (e
 		return err
 	}
 	return svc.client.Configs.Alter(ctx, GroupConfigs, p.Group, ConfigChange{Set: p.Set})
+}
+
+// configuredGroups returns the groups that have configs. If the user may not list those, it returns the share groups whose
+// configs are readable.
+func (svc *DeadLetterService) configuredGroups(ctx context.Context) (groups []string) {
+	if !svc.client.Access.DeniesOnCluster(ctx, acl.DescribeConfigs) {
+		if names, err := svc.client.Configs.ConfiguredNames(ctx, GroupConfigs); err == nil {
+			return names
+		}
+	}
+	visible, _ := svc.client.Groups.List(ctx)
+	for _, g := range svc.client.Groups.permitted(ctx, acl.DescribeConfigs, visible...) {
+		if g.Type == "share" {
+			groups = append(groups, g.Name)
+		}
+	}
+	return groups
 }

@@ -35,7 +35,7 @@ func (svc *DeadLetterService) largestSource(ctx context.Context, group string) i
 	largest := int64(1 << 20)
 	offsets, _ := svc.client.Offsets.shareOffsets(ctx, group)
 	for topic := range byTopic(offsets[group]) {
-		configs, _ := svc.client.Configs.OfTopic(ctx, topic)
+		configs, _ := svc.client.Configs.ofTopicIfAllowed(ctx, topic)
 		limit, _ := strconv.ParseInt(ValuesOf(configs)[maxMessageBytes], 10, 64)
 		largest = max(largest, limit)
 	}

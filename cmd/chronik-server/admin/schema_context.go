@@ -15,7 +15,7 @@ import (
 // Context returns the registry's context that a topic's config names, or "". A user who may not read the config
 // gets an error only if the registry has contexts to choose from.
 func (svc *SchemaService) Context(ctx context.Context, topic string, registry *schemaclient.Client) (string, error) {
-	configs, err := svc.client.Configs.OfTopic(ctx, topic)
+	configs, err := svc.client.Configs.ofTopicIfAllowed(ctx, topic)
 	if errors.Is(err, ErrNotFound) {
 		return "", nil
 	}

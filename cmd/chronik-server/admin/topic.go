@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/api/admincall"
+	"chronik/protocol/acl"
 	"chronik/protocol/config"
 )
 
@@ -45,6 +46,8 @@ type TopicDescription struct {
 	Configs    []Config    `json:"configs"`
 	// Table is for the caller to set; see TableService.OfTopic.
 	Table *admincall.Table `json:"table,omitempty"`
+	// ProduceProblems is for the caller to set, too. It stays nil if it is unknown.
+	ProduceProblems *ProduceProblems `json:"produce_problems,omitempty"`
 }
 
 // Partition is the state of a partition. Leader is -1 if there is none.
@@ -113,10 +116,17 @@ func countRecords(t kadm.TopicDetail, bounds map[TopicPartition]span) (total int
 	return total
 }
 
-// sizes returns the sizes of the given partitions, or of all, omitting those that no node reports.
+// sizes returns the sizes of the given partitions, omitting those that no node reports.
 func (svc *TopicService) sizes(ctx context.Context, only kadm.TopicsSet) map[TopicPartition]int64 {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
+	if svc.client.Access.DeniesOnCluster(ctx, acl.Describe) {
+		usage, _ := svc.Usage(ctx, only.Topics())
+		return usage.Sizes()
+	}
+	if len(only) > usageChunk { // asking for all is cheaper than naming so many
+		only = nil
+	}
 	nodes, _ := svc.client.adm.DescribeAllLogDirs(ctx, only)
 	out := map[TopicPartition]int64{}
 	for _, dirs := range nodes {
@@ -160,7 +170,7 @@ func (svc *TopicService) List(ctx context.Context, internal bool, names ...strin
 	})
 	var sizes map[TopicPartition]int64
 	var sizing sync.WaitGroup
-	sizing.Go(func() { sizes = svc.sizes(ctx, nil) })
+	sizing.Go(func() { sizes = svc.sizes(ctx, m.Topics.TopicsSet()) })
 	bounds := svc.client.Records.bounds(ctx, m.Topics, partitionsOf(m.Topics.TopicsSet()))
 	sizing.Wait()
 	out := []Topic{}
@@ -178,7 +188,7 @@ func (svc *TopicService) Describe(ctx context.Context, name string) (*TopicDescr
 	if err != nil {
 		return nil, err
 	}
-	configs, err := svc.client.Configs.OfTopic(ctx, name)
+	configs, err := svc.client.Configs.ofTopicIfAllowed(ctx, name)
 	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return nil, err
 	}
@@ -271,7 +281,7 @@ func (svc *TopicService) CheckDelete(ctx context.Context, name string) error {
 // checkUnprotected returns the error that the broker would return for a topic with deletion protection, so that a command
 // can fail before it prompts or deletes anything.
 func (svc *TopicService) checkUnprotected(ctx context.Context, name string) error {
-	configs, _ := svc.client.Configs.OfTopic(ctx, name) // deleting does not need the right to read them; the broker decides
+	configs, _ := svc.client.Configs.ofTopicIfAllowed(ctx, name) // deleting does not need the right to read them; the broker decides
 	own := map[string]string{}
 	for _, x := range configs {
 		if x.Source == "topic" && x.Value != nil {

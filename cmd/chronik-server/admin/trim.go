@@ -150,7 +150,7 @@ func (svc *TopicService) measureTrim(ctx context.Context, topic string, plan *Tr
 
 // checkNotCompacted rejects a trim of a compact-only topic. It is the fallback for brokers that cannot preview a trim.
 func (svc *TopicService) checkNotCompacted(ctx context.Context, topic string) error {
-	configs, _ := svc.client.Configs.OfTopic(ctx, topic) // trimming does not need the right to read them; the broker decides
+	configs, _ := svc.client.Configs.ofTopicIfAllowed(ctx, topic) // trimming does not need the right to read them; the broker decides
 	if config.CanonicalValue(ValuesOf(configs)["cleanup.policy"]) == "compact" {
 		return trimRefusal(topic)
 	}

@@ -3,12 +3,9 @@ package admin
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"sync"
 
 	"chronik/actors/api/admincall"
-	"chronik/protocol/extension"
 	"chronik/protocol/schemaapi"
 )
 
@@ -23,41 +20,12 @@ type TopicViolations struct {
 
 // Violations returns the producers whose records have failed schema validation. It fails if no node answers.
 func (svc *SchemaService) Violations(ctx context.Context, topic string) (*TopicViolations, error) {
-	t, err := svc.client.topic(ctx, topic)
+	answers, unanswered, err := askAboutTopic(ctx, svc.client, topic, detailTimeout, admincall.SchemaViolations,
+		admincall.ViolationsRequest{Topic: topic})
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := svc.client.Nodes.IDs(ctx) // any of them may have led a partition
-	if err != nil {
-		return nil, err
-	}
-	for _, p := range t.Partitions {
-		nodes = append(nodes, p.Replicas...)
-	}
-	slices.Sort(nodes)
-	nodes = slices.Compact(nodes)
-
-	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
-	defer cancel()
-	answers, errs := make([]schemaapi.Violations, len(nodes)), make([]error, len(nodes))
-	var calls sync.WaitGroup
-	for i, id := range nodes {
-		calls.Go(func() {
-			answers[i], errs[i] = extension.Do(ctx, svc.client.toNode(id), admincall.SchemaViolations,
-				admincall.ViolationsRequest{Topic: topic})
-		})
-	}
-	calls.Wait()
-	out := &TopicViolations{Topic: topic, Violations: mergeViolations(answers), Unanswered: []int32{}}
-	for i, err := range errs {
-		if err != nil {
-			out.Unanswered = append(out.Unanswered, nodes[i])
-		}
-	}
-	if len(out.Unanswered) == len(nodes) {
-		return nil, fmt.Errorf("cannot read the schema violations of topic %q: %w", topic, cmp.Or(errs...))
-	}
-	return out, nil
+	return &TopicViolations{Topic: topic, Violations: mergeViolations(answers), Unanswered: unanswered}, nil
 }
 
 func mergeViolations(answers []schemaapi.Violations) schemaapi.Violations {

@@ -52,6 +52,8 @@ func TestTopics(t *testing.T) {
 	equal(t, "checks", len(fetch[admin.Report](r, "GET /doctor", "").Checks) > 5, true)
 	clients := fetch[list[connectedClient]](r, "GET /clients?q="+clientID, "").Items
 	equal(t, "software", strings.HasPrefix(clients[0].Software, "kgo "), true)
+	equal(t, "protocol", clients[0].Protocol, "PLAINTEXT")
+	equal(t, "produce problems", fetch[problemList](r, "GET /topics/wide/problems", "").Unlisted, 0)
 	equal(t, "autopilot moves", fetch[autopilotStatus](r, "GET /autopilot", "").MovingCount, 0)
 	equal(t, "tables", len(fetch[topicTables](r, "GET /topics/wide/tables", "").Tables), 0)
 	r.expect(404, "GET /topics/wide/tables/columns", "")

@@ -82,6 +82,8 @@ var routes = []route{
 	with("POST /topics/{topic}/partitions/{partition}/records/{offset}/resend", (*call).resend,
 		"Produce a record's key, value and headers again"),
 	on("GET /topics/{topic}/schemas?partition&context", (*call).sampleSchemas, "List the schemas of the newest records"),
+	on("GET /topics/{topic}/problems?sort&page", (*call).listProduceProblems,
+		"List the records that were recently refused, or expired on arrival"),
 	on("GET /topics/{topic}/violations?sort&page", (*call).listViolations,
 		"Get the validation mode, and the producers that are or would be refused"),
 	on("GET /topics/{topic}/tables", (*call).topicTables, "Get a topic's Iceberg table, and how to query it"),

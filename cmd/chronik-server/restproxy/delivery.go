@@ -3,6 +3,7 @@ package restproxy
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"math"
 	"slices"
 	"sync"
@@ -241,7 +242,11 @@ func (c *call) takeProducer(ctx context.Context) (*producer, *failure) {
 			if r.ErrorCode == 0 {
 				return &producer{principal, kafka.ProducerID(r.ProducerID), map[kafka.TopicPartition]*batch.Producer{}}, nil
 			}
-			f = kafkaFailure(kerror.Code(r.ErrorCode), "")
+			code := kerror.Code(r.ErrorCode)
+			if code == kerror.ClusterAuthorizationFailed { // the user may write to no topic at all
+				return nil, kafkaFailure(kerror.TopicAuthorizationFailed, fmt.Sprintf("you may not write to topic %q", c.topic))
+			}
+			f = kafkaFailure(code, "")
 		}
 		if !f.temporary() || !sleep(ctx, 50*time.Millisecond) {
 			return nil, f

@@ -7,7 +7,7 @@ import {schemasTab} from './schemas.js';
 import {tableTab} from './tables.js';
 import {action, ask, askByName, badge, bytes, card, count, empty, field, fill, go, h, heading, input, link, listQuery, live,
   menu, muted, notice, pager, pairs, planTable, plural, positionFields, positionOf, rate, rateOf, report, searchBox, sentence, sum,
-  table, tabs, toast, topicLink} from './ui.js';
+  table, tabs, timeColumn, toast, topicLink} from './ui.js';
 
 function createTopic() {
   const number = name => input(name, {type: 'number', min: 1, placeholder: 'The cluster\'s default'});
@@ -83,6 +83,31 @@ function partitionsTab(view, name) {
     ['Size', p => bytes(p.size_bytes), 'number.optional', 'size_bytes'],
     ...may('DESCRIBE') ? [['Raft', p => link('/inside', {topic: name, partition: p.partition}, 'Inspect')]] : [],
   ], data.items, '', view), pager(view, data)));
+}
+
+const expired = problem => problem.cause === 'EXPIRED_ON_ARRIVAL';
+
+function problemsTab(view, name) {
+  return live(view, `${topicPath(name)}/problems`, () => listQuery(view), data => card('Refused and expired records of the last 24 hours',
+    table([
+      ['Cause', p => badge(p.cause, expired(p) ? 'warning' : 'critical'), '', 'cause'],
+      ['Producer', p => [h('div', p.client_id), muted(`${p.principal} at ${p.host}`)], 'wrap', 'client_id'],
+      ['Records', p => count(p.records), 'number', 'records'],
+      timeColumn('Last seen', p => p.last_ms, 'optional', 'last_ms'),
+      ['Reason', p => p.reason, 'wrap'],
+    ], data.items, data.missing.length > 0 ? 'None on the nodes that answered.' : 'None listed. A node forgets them when it restarts.', view),
+    pager(view, data),
+    data.unlisted_records > 0 && h('div.pager', muted(`${plural(data.unlisted_records, 'earlier record')} no longer listed`))));
+}
+
+/** Points to the tab of problems, if the last hour had any. That tab reports a failure to read them. */
+function problemNotice(view, name) {
+  const element = h('div.stack');
+  api('GET', `${topicPath(name)}/problems`, {signal: view.signal}).then(({items: [last]}) => fill(element,
+    last?.last_ms > Date.now() - 3600e3 && notice('warning',
+      expired(last) ? 'Records have arrived that are older than the retention. ' : `Records were refused with ${last.cause}. `,
+      link('/topic', {name, tab: 'problems'}, 'See the producers and reasons'), '.')), () => {});
+  return element;
 }
 
 const configsTab = (view, name) =>
@@ -183,7 +208,7 @@ export function topicPage(view) {
   const {name, tab = may('READ', 'topic') ? 'records' : 'partitions'} = view.query;
   if (!/^(?!\.\.?$)[\w.-]+$/.test(name ?? '')) return [heading('Topic'), empty('This is not a valid topic name.')];
   const content = new Map([['partitions', partitionsTab], ['consumers', consumersTab], ['schemas', schemasTab],
-    ['table', tableTab], ['configs', configsTab]]).get(tab) ?? recordsTab;
+    ['problems', problemsTab], ['table', tableTab], ['configs', configsTab]]).get(tab) ?? recordsTab;
   // If the topic cannot be described, the tab says why, and the broker still refuses what it must.
   const described = describe(name), records = muted(''), mirrorNotice = h('div.stack'), actions = h('div.bar');
   const showCount = t => fill(records, t.records >= 0 && plural(t.records, 'record'),
@@ -199,9 +224,9 @@ export function topicPage(view) {
     (may('DELETE', 'topic') || may('DELETE')) && action('Delete topic', () => deleteTopic(name), 'danger')));
   });
   return [
-    h('div', heading(name, records, actions), topicFacts(view, name)), mirrorNotice,
+    h('div', heading(name, records, actions), topicFacts(view, name)), mirrorNotice, tab !== 'problems' && problemNotice(view, name),
     tabs('/topic', {name}, [may('READ', 'topic') && 'Records', 'Partitions', may('DESCRIBE', 'some_group') && 'Consumers',
-      'Schemas', 'Table', may('DESCRIBE_CONFIGS', 'topic') && 'Configs'], tab),
+      'Problems', 'Schemas', 'Table', may('DESCRIBE_CONFIGS', 'topic') && 'Configs'], tab),
     content(view, name, described),
   ];
 }

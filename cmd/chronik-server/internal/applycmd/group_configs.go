@@ -11,6 +11,7 @@ import (
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
+	"chronik/protocol/acl"
 	"chronik/protocol/config"
 )
 
@@ -170,6 +171,9 @@ func (p *plan) checkKeptQueues() {
 // keptQueues returns, by group, the dead-letter topics that the file does not replace. It omits groups that cannot be read.
 func (p *plan) keptQueues() map[string]string {
 	names, _ := command.Query(p.r, func(ctx context.Context) ([]string, error) {
+		if p.r.Client.Access.DeniesOnCluster(ctx, acl.DescribeConfigs) {
+			return nil, nil
+		}
 		return p.r.Client.Configs.ConfiguredNames(ctx, admin.GroupConfigs)
 	})
 	wanted := map[string]string{}
@@ -195,6 +199,9 @@ func (p *plan) keptQueues() map[string]string {
 // configs but reject the section, and because applying it needs more permissions.
 func (e *exporter) groupConfigs() {
 	names, err := command.Query(e.r, func(ctx context.Context) ([]string, error) {
+		if !e.r.CLI.Bool("group-configs") && e.r.Client.Access.DeniesOnCluster(ctx, acl.DescribeConfigs) {
+			return nil, nil
+		}
 		return e.r.Client.Configs.ConfiguredNames(ctx, admin.GroupConfigs)
 	})
 	if !e.r.CLI.Bool("group-configs") {

@@ -13,6 +13,7 @@ import (
 	"chronik/actors/link/linksync"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
+	"chronik/protocol/acl"
 	"chronik/protocol/schemaapi"
 )
 
@@ -23,6 +24,9 @@ type link struct {
 }
 
 func readLinks(r *command.Run) (links []link, err error) {
+	if r.Client.Access.DeniesOnCluster(r.Ctx, acl.Describe) {
+		return nil, kerr.ClusterAuthorizationFailed
+	}
 	all, err := command.Query(r, func(ctx context.Context) ([]admincall.LinkInfo, error) {
 		return r.Client.Links.List(ctx, admincall.LinkStatusRequest{Claims: true})
 	})

@@ -145,6 +145,9 @@ func newPlan(r *command.Run, f *file) *plan {
 		identity:   sync.OnceValues(func() (admincall.Identity, error) { return command.Query(r, r.Client.Users.WhoAmI) }),
 		userGroups: sync.OnceValues(func() (admincall.UserGroups, error) { return command.Query(r, r.Client.Users.Groups) }),
 		defaults: sync.OnceValue(func() admin.Defaults {
+			if r.Client.Access.DeniesOnCluster(r.Ctx, acl.DescribeConfigs) {
+				return admin.Defaults{}
+			}
 			d, _ := command.Query(r, r.Client.Configs.Defaults)
 			return d
 		})}

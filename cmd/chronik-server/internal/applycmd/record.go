@@ -12,6 +12,7 @@ import (
 
 	"chronik/actors/api/admincall"
 	"chronik/cmd/chronik-server/internal/command"
+	"chronik/protocol/acl"
 	"chronik/protocol/config"
 )
 
@@ -64,6 +65,9 @@ func (p *plan) start(dryRun bool) error {
 
 // recordByHand records the file without --at-start. A failure does not stop the changes.
 func (p *plan) recordByHand() {
+	if p.r.Client.Access.DeniesOnCluster(p.r.Ctx, acl.AlterConfigs) {
+		return
+	}
 	_, err := p.record(false, false)
 	noRecord := errors.Is(err, kerr.UnsupportedVersion) || errors.Is(err, kerr.ClusterAuthorizationFailed)
 	if err != nil && !noRecord {

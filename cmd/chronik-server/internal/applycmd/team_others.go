@@ -7,15 +7,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"chronik/cmd/chronik-server/admin"
+	"chronik/protocol/acl"
 )
 
 // readTeams returns the cluster's teams. They have their members only if the file or the cluster has a full entry.
 func (p *plan) readTeams() ([]admin.Team, error) {
-	acls, err := p.acls()
+	optional := p.file.Teams == nil // configs and quotas need no right to list ACLs
+	var acls []acl.ACL
+	var err error = kerr.ClusterAuthorizationFailed
+	if !optional || !p.r.Client.Access.DeniesOnCluster(p.r.Ctx, acl.Describe) {
+		acls, err = p.acls()
+	}
 	switch {
 	case errors.Is(err, kerr.SecurityDisabled):
 		return nil, nil
-	case errors.Is(err, kerr.ClusterAuthorizationFailed) && p.file.Teams == nil: // configs and quotas need no right to list ACLs
+	case errors.Is(err, kerr.ClusterAuthorizationFailed) && optional:
 		p.note("cannot tell which items belong to teams without Describe on the cluster, so they count as ordinary ones")
 		return nil, nil
 	case err != nil:

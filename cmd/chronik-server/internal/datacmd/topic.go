@@ -50,7 +50,7 @@ func Topic() command.Command {
 			{
 				Name: "describe", Args: "NAME", Run: describeTopic, IfCutOff: admin.ReadFromPeer, Complete: command.TopicNames,
 				Spellings: describeSpellings,
-				Summary:   "show partitions, offsets and configs",
+				Summary:   "show partitions, offsets, configs and recently refused records",
 				Example:   "orders",
 				Options: []command.Option{
 					command.Bool("all-configs", "also show the configs that the topic inherits"),
@@ -238,6 +238,7 @@ func describeTopic(r *command.Run) error {
 		}
 		return r.Show(t, func(s *term.Sheet) { command.ExplainConfigs(s, t.Configs) })
 	}
+	t.ProduceProblems = fetchProblems(r, t.Name)
 	if !r.CLI.Bool("all-configs") {
 		t.Configs = slices.DeleteFunc(t.Configs, func(c admin.Config) bool { return c.Source != "topic" })
 	}
@@ -267,6 +268,7 @@ func describeTopic(r *command.Run) error {
 			s.Line("")
 			command.ConfigTable(s, t.Configs)
 		}
+		problemTable(s, t.ProduceProblems)
 	})
 }
 

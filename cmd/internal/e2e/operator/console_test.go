@@ -250,6 +250,11 @@ func (b *browser) watchReassignment(cl *kgo.Client) {
 		results, err := kadm.NewClient(cl).AlterPartitionAssignments(b.t.Context(), move)
 		return cmp.Or(err, results.Error())
 	})
+	b.open("/")
+	b.sees("Last verified restore point", "Throughput", "data from node 3")
+	b.until(`top.innerText.split('Not shown').length === 2`)
+	b.open("/topic?name=moving&tab=problems")
+	b.sees("Refused and expired records")
 	b.open("/inside?tab=reassignments")
 	b.sees("moving", "3 · joining", "1 · leaving", "– of 500 kB",
 		"Not shown: data from node 3: the node is down.")
