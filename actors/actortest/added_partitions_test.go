@@ -70,12 +70,20 @@ func TestGrowthWhileNodesFail(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	suite.Seeds(t, 3, 30, func(t *testing.T, seed uint64) {
 		w := newGrower(t, seed)
+		offsets := w.Newest().Topics["__consumer_offsets"].Partitions[0].Group
 		for _, n := range w.c.Nodes {
 			for _, other := range w.c.Nodes {
-				w.c.Net.Delay(other.ID, n.ID, 300*time.Millisecond)
+				if other == n {
+					continue
+				}
+				// If other leads the metadata, the coordinator keeps its quorum but does not hear of the growth.
+				w.Await("the coordinator", func() bool { return w.c.TransferTo(n, offsets) })
+				w.c.RunFor(time.Second)
+				w.c.Net.Delay(other.ID, n.ID, 600*time.Millisecond)
+				w.expectStart(w.grow())
+				w.c.Net.Delay(other.ID, n.ID, 0)
+				w.c.RunFor(2 * time.Second)
 			}
-			w.expectStart(w.grow())
-			w.c.Net.Heal()
 		}
 		for _, n := range w.c.Nodes {
 			n.Crash()
