@@ -2,14 +2,10 @@ package kafkatools
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"math"
 	"net"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -228,27 +224,11 @@ type properties map[string]string
 
 func (p properties) on(key string) bool { return strings.EqualFold(strings.TrimSpace(p[key]), "true") }
 
-// stockFiles has the settings of the client files that Kafka 4.0 ships, where Bitnami's last image has them. They are not
-// files of our image, because the entrypoint links mounted files only to names that are free.
-var stockFiles = map[string]properties{
-	"/opt/bitnami/kafka/config/producer.properties": {"bootstrap.servers": "localhost:9092", "compression.type": "none"},
-	"/opt/bitnami/kafka/config/consumer.properties": {"bootstrap.servers": "localhost:9092", "group.id": "test-consumer-group"},
-}
-
-// readClientFile returns the properties in a file, or its stock content if it does not exist.
-func readClientFile(name string) (properties, error) {
-	path, _ := filepath.Abs(name) // reading reports a failure
-	if _, err := os.Lstat(name); errors.Is(err, fs.ErrNotExist) && stockFiles[path] != nil {
-		return stockFiles[path], nil
-	}
-	return credentials.ReadProperties(name)
-}
-
 // properties reads the properties file named by option file, and overrides it with the KEY=VALUE values of option pairs.
 func (a *arguments) properties(file, pairs string) properties {
 	p := properties{}
 	if a.has(file) {
-		read, err := readClientFile(a.text(file))
+		read, err := credentials.ReadProperties(a.text(file))
 		if err != nil {
 			a.reject("--%s: %v", file, err)
 		}

@@ -106,7 +106,8 @@ func (r *run) execute(t *Tool, args []string) error {
 	command := strings.Fields(t.command)
 	switch {
 	case len(command) > 0 && len(r.positionals) > 0 && !slices.Contains(strings.Split(command[0], "|"), r.positionals[0]):
-		return term.Usage("only %s is supported; see also `chronik-server %s --help`", command[0], t.others)
+		return term.Usage("this tool has only %s; see also `chronik-server %s --help`",
+			strings.ReplaceAll(command[0], "|", " and "), t.others)
 	case r.invalid != nil:
 		return r.invalid
 	case r.has("help"):

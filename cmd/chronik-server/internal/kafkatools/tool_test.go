@@ -92,15 +92,6 @@ func TestConsumerCommitsWhatItPrinted(t *testing.T) {
 	expect("", "consumer-groups --describe --group g", 0, `g +t +0 +0 .*\ng +t +1 +1 .*\ng +t +2 +0 `)
 }
 
-func TestStockClientFiles(t *testing.T) {
-	expect := at(t, startNode(t).Addrs()[0])
-	const dir = " /opt/bitnami/kafka/config/"
-	expect("a\n", "console-producer --topic t --producer.config"+dir+"producer.properties", 0, "^$")
-	expect("", "console-consumer --topic t --from-beginning --max-messages 1 --consumer.config"+dir+"consumer.properties", 0, "^a\n")
-	expect("", "consumer-groups --list", 0, "^test-consumer-group\n$")
-	expect("", "topics --list --command-config"+dir+"client.properties", 1, "no such file")
-}
-
 func TestHealthChecksFailWithoutBroker(t *testing.T) {
 	node := startNode(t)
 	expect := at(t, node.Addrs()[0])
