@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -47,4 +48,9 @@ func TestProduceNamesTheRefusedRecord(t *testing.T) {
 		"topic create t -p 1 -c schema.validation.level=payload -c "+config.ValidateValues+"=true")
 	const valid, truncated = "\x00\x00\x00\x00\x01\x02\n", "\x00\x00\x00\x00\x01\x80\n"
 	n.reading(valid+valid+truncated+valid).fails("topic produce t", "record 3: value:", `field "id"`, "INVALID_RECORD")
+	// A description needs no Read, so it must not quote the reason.
+	out, err := runLine(commands(), "topic describe t", "-b", n.addr)
+	if err != nil || !strings.Contains(out, "schema validation failed") || strings.Contains(out, `field "id"`) {
+		t.Errorf("%v: %s", err, out)
+	}
 }
