@@ -83,6 +83,7 @@
 //   - actors/api/no_leader.go: the lock of the gaps between leaders, which decide only a log level
 //   - actors/peerlink/mesh.go: the lock of the table in which each link publishes its own row
 //   - actors/registry/cache.go: the lock of the schemas that connections and HTTP requests read
+//   - actors/api/fetch_activity.go: the lock of the list of connections that have fetched, which only reports read
 //   - actors/netio: a reader per socket, and a writer while data is queued; accept loops, dials, timers
 //   - actors/cluster/view.go and actors/broker/peers.go: maps with one writer and many readers (leaders,
 //     links); likewise wal/segment/catalog.go (what each group has in segments)

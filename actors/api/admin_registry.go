@@ -10,6 +10,7 @@ import (
 var adminRows = []*adminRow{
 	bind(admincall.ACLFindings, aclFindings),
 	bind(admincall.ACLObserve, aclObserve),
+	bind(admincall.AcknowledgeExpired, acknowledgeExpired),
 	bind(admincall.AlterMembers, alterMembers),
 	bind(admincall.AttachTable, attachTable),
 	bind(admincall.AutopilotPartitions, autopilotPartitions),
@@ -35,6 +36,7 @@ var adminRows = []*adminRow{
 	bind(admincall.GroupWhy, groupWhy),
 	bind(admincall.Health, reportHealth),
 	bind(admincall.Inspect, inspect),
+	bind(admincall.LagFacts, lagFacts),
 	bind(admincall.LastReset, lastReset),
 	bindLink(admincall.LinkCreate),
 	bindLink(admincall.LinkDelete),

@@ -114,6 +114,9 @@ func TestAdminRowsAreComplete(t *testing.T) {
 		if row.name == admincall.OwnAccess.Name || row.name == admincall.TopicUsage.Name || row.name == admincall.GroupRights.Name {
 			return // they tell only of the caller's own resources
 		}
+		if row.name == admincall.LagFacts.Name {
+			return // its handler filters by Describe
+		}
 		if row.name == admincall.SchemaRegistry.Name {
 			return // its routes have the permissions and events
 		}

@@ -61,6 +61,7 @@ type Client struct {
 	// sentAway has the offset with which the client was last sent to a replica in its rack, by partition.
 	sentAway map[wal.GroupID]kafka.Offset
 	lag      lagTrend
+	fetching *fetchActivity // nil until the first fetch
 
 	gate      *gate.Gate
 	verdicts  gate.Cache
@@ -97,6 +98,7 @@ func (c *Client) Close(tell func(*actor.PID, any)) {
 	c.finishAudit(unknownOutcome, "")
 	c.recordPending(nil)
 	c.Throttle.Leave()
+	c.Shared.fetching.remove(c.fetching)
 	c.schemas.drop()
 	c.sessions.clear(c.Shared)
 	c.Shared.coldBytes.Add(c.user, -c.cold)

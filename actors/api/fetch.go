@@ -107,10 +107,13 @@ func fetch(c *Call) {
 		f.deadline = min(f.deadline, c.Monotonic()+Patience)
 	}
 	exists := false
+	var topic *cluster.Topic
 	for _, p := range f.parts {
 		f.resolve(p)
 		exists = exists || p.part != nil
+		topic = p.topic
 	}
+	c.noteFetch(topic, req.IsolationLevel == 1)
 	if exists && unknownIsolation(req.IsolationLevel) {
 		f.refuseIsolation()
 		return

@@ -19,6 +19,7 @@ func (f *fetchCall) answer() {
 	resp := kmsg.NewPtrFetchResponse()
 	resp.SetVersion(f.req.Version)
 	resp.ThrottleMillis = f.quotas.ThrottleMillis()
+	f.noteThrottled(millis(resp.ThrottleMillis))
 	if f.session != nil {
 		resp.SessionID = f.session.id
 	}

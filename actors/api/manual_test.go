@@ -36,6 +36,7 @@ var checkedByHandler = map[string]string{
 	admincall.OwnAccess.Name:       "none; Describe and DescribeConfigs on a group to see its dead-letter topic",
 	admincall.TopicUsage.Name:      "Describe on each Topic that is listed",
 	admincall.ListTables.Name:      "Describe on each Topic that is listed",
+	admincall.LagFacts.Name:        "Describe on each Group and Topic that is listed",
 	admincall.SchemaRegistry.Name:  "[those of its route](#schema-registry)",
 	admincall.PreviewDeletion.Name: "[those of the change](../internals/deletion.md#who-may-preview)",
 }

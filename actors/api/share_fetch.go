@@ -69,6 +69,11 @@ func shareFetch(c *Call) {
 		fail(kerror.UnsupportedVersion)
 		return
 	}
+	var topic *cluster.Topic
+	if len(req.Topics) > 0 {
+		topic = c.Image().ByID[req.Topics[0].TopicID]
+	}
+	c.noteFetch(topic, false)
 	k, ok := shareMember(req.GroupID, req.MemberID)
 	if !ok || req.ShareSessionEpoch < shareCloses || req.ShareAcquireMode < 0 || req.ShareAcquireMode > acquireStrictly || renewsAndFetches(req) {
 		fail(kerror.InvalidRequest)

@@ -29,6 +29,7 @@ type Shared struct {
 	leaderGaps    leaderGaps
 
 	throttle *throttle.Shared
+	fetching fetchActivities
 
 	recordsIn, recordsOut         *metrics.Counter
 	recordBytesIn, recordBytesOut *metrics.Counter

@@ -21,7 +21,10 @@ func (c *Call) meter() {
 		req.MaxBytes = q.FetchLimit(req.MaxBytes)
 	case *kmsg.ShareFetchRequest:
 		req.MaxBytes = q.FetchLimit(req.MaxBytes)
-		amend(c, func(resp *kmsg.ShareFetchResponse) { q.ChargeConsumed(sharedBytes(resp)) })
+		amend(c, func(resp *kmsg.ShareFetchResponse) {
+			q.ChargeConsumed(sharedBytes(resp))
+			c.noteThrottled(c.Client.Throttle.Muted())
+		})
 	}
 }
 

@@ -81,6 +81,8 @@ type Image struct {
 	Outside OutsideCatalog
 	// OffsetResets needs feature level 7. A restore omits it.
 	OffsetResets OffsetResets
+	// ExpiredUnread needs feature level 8. A restore omits it.
+	ExpiredUnread ExpiredUnread
 	// AppliedFiles needs feature level 6.
 	AppliedFiles AppliedFiles
 	// TokenGroups says that tokens have groups here, even if no node reads them any more; see UpdateTokenGroups. It needs

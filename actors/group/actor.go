@@ -44,6 +44,8 @@ type groupActor struct {
 	members  int        // as last reported
 	idle     bool       // as last reported
 
+	membersReport membersReport
+
 	// See idle.go.
 	origin    time.Time // the shard's
 	unpacked  bool      // the group was idle before this actor
@@ -122,6 +124,7 @@ func (a *groupActor) call(ctx actor.Context, m *message.GroupCall) {
 	default:
 		key := kmsg.Key(m.Request.Key())
 		a.committed = a.committed || (m.Copy == nil && (key == kmsg.OffsetCommit || key == kmsg.TxnOffsetCommit))
+		a.membersReport.count(m.Request)
 		if c := (&call{GroupCall: *m}); a.m.admit(c, &a.node.Usage.Groups, limitOf(a.node), a.node.Budget.Ceiling()) {
 			a.m.handle(a.now(), c)
 		}
@@ -259,6 +262,7 @@ func (a *groupActor) announce(ctx actor.Context) {
 	}
 	k := a.m.kind()
 	s := k.status()
+	a.reportMembers(ctx, k, s)
 	c := groupChanged{ID: a.m.id, PID: ctx.Self(), State: s.state, Type: k.name(), ProtocolType: s.protocolType,
 		IdleSince: a.m.idleSince()}
 	used := c.IdleSince/1000 != a.announced.IdleSince/1000

@@ -45,6 +45,13 @@ type (
 		Changes   []offsetChange
 		Members   int // 0 unless kafka_exporter's series are served
 	}
+	// membersChanged (group to lag monitor) reports the members, and how many consumers have started since the last report.
+	membersChanged struct {
+		Key lagKey
+		membership
+		Share bool
+		Joins int
+	}
 	// offsetsPacked (shard to lag monitor) has all offsets of an idle group.
 	offsetsPacked struct {
 		Key       lagKey

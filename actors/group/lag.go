@@ -11,10 +11,12 @@ import (
 
 	"chronik/actors"
 	"chronik/actors/ask"
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/peerlink"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
+	"chronik/protocol/lag"
 	"chronik/wal"
 )
 
@@ -31,7 +33,7 @@ const maxProbed = 512
 type lagMonitor struct {
 	node       *actors.Node
 	groups     map[lagKey]*lagGroup
-	partitions map[topicPartition]*lagPartition
+	partitions map[lagTarget]*lagPartition
 
 	box     *ask.Box
 	timer   ask.Handle // not pending while there are no groups
@@ -39,6 +41,20 @@ type lagMonitor struct {
 	asked   int // partitions that have not replied
 
 	published atomic.Pointer[lagReport] // read by /metrics
+
+	// See lag_watch.go and lag_faults.go.
+	memberless int                // watched groups without members
+	found      map[faultKey]int64 // by the last measurement
+	uncounted  []cluster.UnreadRange
+	storing    ask.Handle
+	faults     atomic.Pointer[faultReport] // read by /metrics
+}
+
+// lagTarget is the partition that an offset was committed for. stored is its topic's StoredAs, or zero if that is unknown:
+// an offset says nothing about a later topic of the same name.
+type lagTarget struct {
+	topicPartition
+	stored [16]byte
 }
 
 type topicPartition struct {
@@ -53,25 +69,32 @@ type lagGroup struct {
 	offsets   map[*lagPartition]int64
 	packed    packedOffsets // instead of offsets, while the group is idle
 	trend     *lagTrend     // nil without a console
+	watch     *lagWatch     // nil unless the group has been used lately
 	gone      atomic.Bool
+	share     bool // its offsets are start offsets, and are known only while it is watched
 }
 
-// lagPartition is a partition for which at least one group has an offset.
+// lagPartition is a partition for which at least one group has an offset, or should have one.
 type lagPartition struct {
-	topicPartition
+	lagTarget
 	groups     int
 	log        wal.GroupID
 	known      bool // start and end are valid
 	deleted    bool
+	missed     int // measurements in a row that it has not answered
 	start, end kafka.Offset
+	high       kafka.Offset // the end, including records that are not due
+	retention  lag.Retention
 	history    lagHistory
 }
 
 func newLagMonitor(node *actors.Node) *lagMonitor {
-	l := &lagMonitor{node: node, groups: map[lagKey]*lagGroup{}, partitions: map[topicPartition]*lagPartition{},
+	l := &lagMonitor{node: node, groups: map[lagKey]*lagGroup{}, partitions: map[lagTarget]*lagPartition{},
 		box: node.NewBox()}
 	l.published.Store(&lagReport{})
+	l.faults.Store(&faultReport{})
 	node.Metrics.RegisterMetricsWriter(l.writeMetrics)
+	node.Metrics.RegisterMetricsWriter(l.writeFaults)
 	return l
 }
 
@@ -87,12 +110,17 @@ func (l *lagMonitor) Receive(ctx actor.Context) {
 	case *offsetsPacked:
 		l.setPacked(m)
 		l.arm()
+	case *membersChanged:
+		l.setMembers(m)
+		l.arm()
+	case *message.ExpiredAcknowledged:
+		l.announceFaults()
 	case *offsetsGone:
 		l.remove(m.Key)
 	case *peerlink.Request:
 		m.Serve(ctx, peerlink.TopicInUse.With(func(topic string, reply func(bool, error)) { reply(l.topicInUse(topic), nil) }))
 	case *message.DescribeLag:
-		l.describeTrend(ctx, m)
+		l.describe(ctx, m)
 	case *actor.Stopped:
 		l.box.Close()
 	}
@@ -101,7 +129,7 @@ func (l *lagMonitor) Receive(ctx actor.Context) {
 func (l *lagMonitor) topicInUse(topic string) bool {
 	for _, g := range l.groups {
 		for p := range g.offsets {
-			if g.idleSince == inUse && p.topic == topic {
+			if g.idleSince == inUse && !g.share && p.topic == topic {
 				return true
 			}
 		}
@@ -110,7 +138,7 @@ func (l *lagMonitor) topicInUse(topic string) bool {
 }
 
 func (l *lagMonitor) arm() {
-	if !l.timer.Pending() && len(l.groups) > 0 {
+	if !l.timer.Pending() && len(l.groups)+len(l.uncounted) > 0 {
 		l.timer = l.box.After(lagEvery, func() {
 			l.measure()
 			l.arm()
@@ -127,11 +155,11 @@ func (l *lagMonitor) group(key lagKey) *lagGroup {
 	return g
 }
 
-func (l *lagMonitor) partition(at topicPartition) *lagPartition {
+func (l *lagMonitor) partition(at lagTarget) *lagPartition {
 	p := l.partitions[at]
 	if p == nil {
 		at.topic = strings.Clone(at.topic) // it may be part of a packed group
-		p = &lagPartition{topicPartition: at}
+		p = &lagPartition{lagTarget: at}
 		l.partitions[at] = p
 	}
 	return p
@@ -142,8 +170,9 @@ func (l *lagMonitor) update(m *offsetsChanged) {
 	l.unpack(g)
 	g.members, g.idleSince = m.Members, m.IdleSince
 	for _, c := range m.Changes {
-		p := l.partitions[c.topicPartition]
-		_, had := g.offsets[p]
+		at := lagTarget{c.topicPartition, c.stored}
+		p := l.partitions[at]
+		old, had := g.offsets[p]
 		if c.removed {
 			if had {
 				delete(g.offsets, p)
@@ -151,14 +180,21 @@ func (l *lagMonitor) update(m *offsetsChanged) {
 			}
 			continue
 		}
-		if !had {
-			p = l.partition(c.topicPartition)
+		if had {
+			l.noteCommit(g, p, old, c.offset)
+		} else {
+			p = l.partition(at)
 			p.groups++
 		}
 		g.offsets[p] = c.offset
 	}
-	if len(g.offsets) == 0 && g.members == 0 {
-		l.remove(m.Key)
+	l.removeIfBare(m.Key)
+}
+
+// removeIfBare removes a group about which there is nothing to know.
+func (l *lagMonitor) removeIfBare(key lagKey) {
+	if g := l.groups[key]; len(g.offsets) == 0 && g.packed == "" && g.members == 0 && g.watch == nil && !g.share {
+		l.remove(key)
 	}
 }
 
@@ -169,12 +205,13 @@ func (l *lagMonitor) remove(key lagKey) {
 	}
 	delete(l.groups, key)
 	g.gone.Store(true)
+	l.unwatch(g)
 	l.releaseAll(g)
 }
 
 func (l *lagMonitor) release(p *lagPartition) {
 	if p.groups--; p.groups == 0 {
-		delete(l.partitions, p.topicPartition)
+		delete(l.partitions, p.lagTarget)
 	}
 }
 
@@ -186,9 +223,12 @@ func (l *lagMonitor) measure() {
 	l.unasked = nil
 	l.box.Abort(ask.ErrTimeout)
 	image := l.node.View.Image()
+	l.prepareWatches(image)
 	l.unasked = make([]*lagPartition, 0, len(l.partitions))
 	for _, p := range l.partitions {
-		if x := image.Topics[p.topic].Partition(p.partition); x != nil {
+		t := image.Topics[p.topic]
+		if x := t.Partition(p.partition); x != nil && !otherTopic(p.stored, t.StoredAs()) {
+			p.missed++
 			if p.log != x.Group { // the topic is new, or was created again
 				p.log, p.history = x.Group, nil
 			}
@@ -211,13 +251,15 @@ func (l *lagMonitor) askMore() {
 			p.known = err == nil && m.Reason == kerror.None
 			if p.known {
 				p.start, p.end = m.LogStart, m.HighWatermark-m.Waiting // what is not due is no lag
+				p.high, p.retention, p.missed = m.HighWatermark, m.Retention, 0
 				p.history.add(p.end, l.node.Env.Clock.Monotonic())
 			}
 			l.askMore()
 		}
 		if replica := l.node.View.Replica(p.log); replica != nil && l.inSync(p.log) {
-			ask.For(l.box, replica, ask.NoDeadline,
-				func(to message.ReplyTo) *message.DescribeReplica { return &message.DescribeReplica{ReplyTo: to} }, described)
+			ask.For(l.box, replica, ask.NoDeadline, func(to message.ReplyTo) *message.DescribeReplica {
+				return &message.DescribeReplica{ReplyTo: to, Retention: true}
+			}, described)
 		} else if leader := l.remoteLeader(p.log); leader != 0 {
 			peerlink.DescribeReplica.Ask(l.box, l.node, leader, lagEvery, p.log, described)
 		} else {
@@ -229,6 +271,7 @@ func (l *lagMonitor) askMore() {
 	if l.asked == 0 {
 		l.unasked = nil
 		l.publish()
+		l.judge()
 	}
 }
 

@@ -48,3 +48,12 @@ func (h lagHistory) age(offset kafka.Offset, now time.Duration) time.Duration {
 	}
 	return now - h[i].at
 }
+
+// endAt returns the high watermark at an earlier time, or false if the history does not reach back that far.
+func (h lagHistory) endAt(t time.Duration) (kafka.Offset, bool) {
+	i := sort.Search(len(h), func(i int) bool { return h[i].at > t })
+	if i == 0 {
+		return 0, false
+	}
+	return h[i-1].end, true
+}

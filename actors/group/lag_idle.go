@@ -15,7 +15,7 @@ func (l *lagMonitor) offsetsOf(g *lagGroup) iter.Seq2[*lagPartition, int64] {
 		}
 		for topic, partitions := range g.packed.topics() {
 			for partition, c := range partitions.all() {
-				if !yield(l.partitions[topicPartition{topic, partition}], c.Offset) {
+				if !yield(l.partitions[lagTarget{topicPartition{topic, partition}, c.TopicID}], c.Offset) {
 					return
 				}
 			}
@@ -23,17 +23,35 @@ func (l *lagMonitor) offsetsOf(g *lagGroup) iter.Seq2[*lagPartition, int64] {
 	}
 }
 
+// positionsOf yields the offsets of a watched group, and the first offsets of its partitions without one.
+func (l *lagMonitor) positionsOf(g *lagGroup) iter.Seq2[*lagPartition, int64] {
+	return func(yield func(*lagPartition, int64) bool) {
+		for p, offset := range l.offsetsOf(g) {
+			if offset >= 0 && !yield(p, offset) {
+				return
+			}
+		}
+		for p, first := range g.watch.uncommitted {
+			if !l.hasOffset(g, p.lagTarget) && !yield(p, first) {
+				return
+			}
+		}
+	}
+}
+
 // setPacked replaces a group's offsets with those that its shard holds.
 func (l *lagMonitor) setPacked(m *offsetsPacked) {
+	g := l.group(m.Key)
 	if m.Offsets == "" {
-		l.remove(m.Key)
+		l.releaseAll(g)
+		g.members, g.idleSince = 0, m.IdleSince
+		l.removeIfBare(m.Key)
 		return
 	}
-	g := l.group(m.Key)
 	if g.packed != m.Offsets {
 		for topic, partitions := range m.Offsets.topics() {
-			for partition := range partitions.all() {
-				l.partition(topicPartition{topic, partition}).groups++
+			for partition, c := range partitions.all() {
+				l.partition(lagTarget{topicPartition{topic, partition}, c.TopicID}).groups++
 			}
 		}
 		l.releaseAll(g) // last, so that the partitions keep their history

@@ -22,6 +22,7 @@ type lagReport struct {
 
 type groupLag struct {
 	group   *lagGroup // only id and gone may be read
+	share   bool      // it has a trend, but no series of lag
 	members int
 	known   bool // whether records is valid
 	records int64
@@ -32,6 +33,8 @@ type topicLag struct {
 	topic string
 	total lag.Total
 	age   time.Duration // of the oldest unconsumed record
+	// expired counts the offsets ahead of the group that retention has deleted.
+	expired int64
 
 	// kafka_exporter's figures, which include records that retention has deleted.
 	offsetSum, lagSum int64
@@ -68,7 +71,7 @@ func byRank(a, b groupLag) int {
 func (l *lagMonitor) publish() {
 	groups := make([]groupLag, 0, len(l.groups))
 	for _, g := range l.groups {
-		groups = append(groups, groupLag{group: g, members: g.members})
+		groups = append(groups, groupLag{group: g, share: g.share, members: g.members})
 	}
 	slices.SortFunc(groups, func(a, b groupLag) int { return cmp.Compare(a.group.id, b.group.id) })
 	groups = slices.CompactFunc(groups, func(a, b groupLag) bool { return a.group.id == b.group.id })
@@ -84,7 +87,11 @@ func (l *lagMonitor) publish() {
 		for p, offset := range l.offsetsOf(g.group) {
 			p.addTo(&total, offset)
 		}
-		g.known, g.records = total.Records() >= 0, total.Records()
+		g.records = total.Records()
+		if w := g.group.watch; g.share && w != nil {
+			g.records = w.shareLag
+		}
+		g.known = g.records >= 0
 	}
 	slices.SortFunc(measured, byRank)
 	l.remember(groups)
@@ -100,6 +107,9 @@ func (l *lagMonitor) publish() {
 		g := &r.groups[i]
 		if i < reserved {
 			topicRoom++
+		}
+		if g.share {
+			continue
 		}
 		g.topics = admit(l.byTopic(g.group, now, l.node.Config().ExporterMetrics), &topicRoom, &r.omittedTopics)
 		for j := range g.topics {
@@ -138,6 +148,7 @@ func (l *lagMonitor) byTopic(g *lagGroup, now time.Duration, withPartitions bool
 		if !p.known {
 			continue
 		}
+		t.expired += p.retention.Expired(offset)
 		if next := p.position(offset); offset >= 0 && next < p.end {
 			t.age = max(t.age, p.history.age(next, now))
 		}
@@ -167,10 +178,13 @@ func (l *lagMonitor) writeMetrics(w io.Writer) {
 			continue
 		}
 		id := g.group.id
-		if g.known {
+		if g.known && !g.share {
 			metric.Sample(w, g.records, "chronik_group_lag_records", "group", id)
 		}
 		for _, t := range g.topics {
+			if t.expired > 0 {
+				metric.Sample(w, t.expired, "chronik_group_topic_expired_lag_records", "group", id, "topic", t.topic)
+			}
 			if t.total.Records() == lag.Unknown {
 				continue
 			}

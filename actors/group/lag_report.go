@@ -5,6 +5,7 @@ import "github.com/asynkron/protoactor-go/actor"
 // offsetChange is a committed offset that was set or removed.
 type offsetChange struct {
 	topicPartition
+	stored  [16]byte // see lagTarget
 	offset  int64
 	removed bool
 }
@@ -19,7 +20,7 @@ func (a *groupActor) startReporting(ctx actor.Context) {
 	all := make([]offsetChange, 0, a.m.offsets.table.count())
 	for topic, partitions := range a.m.offsets.table {
 		for partition, c := range partitions {
-			all = append(all, offsetChange{topicPartition: topicPartition{topic, partition}, offset: c.Offset})
+			all = append(all, offsetChange{topicPartition: topicPartition{topic, partition}, stored: c.TopicID, offset: c.Offset})
 		}
 	}
 	a.report(ctx, all)

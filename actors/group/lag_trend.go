@@ -1,6 +1,8 @@
 package group
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -58,11 +60,21 @@ func (l *lagMonitor) remember(groups []groupLag) {
 	}
 }
 
-func (l *lagMonitor) describeTrend(ctx actor.Context, m *message.DescribeLag) {
+// describe answers DescribeLag.
+func (l *lagMonitor) describe(ctx actor.Context, m *message.DescribeLag) {
 	reply := &message.DescribeLagReply{Answered: message.Answered{Token: m.Token}}
+	now := l.node.Env.Clock.Monotonic()
 	for _, g := range l.groups {
-		if g.id == m.Group && g.trend != nil {
-			reply.Samples = g.trend.samples(l.node.Env.Clock.Monotonic())
+		if g.id != m.Group {
+			continue
+		}
+		reply.Partitions, reply.Consumed = l.progress(g, now)
+		if g.trend != nil {
+			topics := map[string]bool{}
+			for p := range l.offsetsOf(g) {
+				topics[p.topic] = true
+			}
+			reply.Samples, reply.Topics = g.trend.samples(now), slices.Sorted(maps.Keys(topics))
 		}
 	}
 	m.Send(ctx, reply)

@@ -24,6 +24,7 @@ func (s *offsetStore) empty() bool { return len(s.table) == 0 && len(s.pending) 
 
 // apply applies an offset or its tombstone. at is the record's offset.
 func (s *offsetStore) apply(f fact, at kafka.Offset) {
+	old, had := s.table.get(f.Topic, f.Partition)
 	s.size -= s.table.bytes(f.Topic, f.Partition)
 	if f.Offset == nil {
 		s.table.remove(f.Topic, f.Partition)
@@ -37,7 +38,13 @@ func (s *offsetStore) apply(f fact, at kafka.Offset) {
 	s.size += s.table.bytes(f.Topic, f.Partition)
 	if s.reporting {
 		c, ok := s.table.get(f.Topic, f.Partition)
-		s.out.offsets = append(s.out.offsets, offsetChange{topicPartition{f.Topic, f.Partition}, c.Offset, !ok})
+		at := topicPartition{f.Topic, f.Partition}
+		if ok {
+			s.out.offsets = append(s.out.offsets, offsetChange{topicPartition: at, stored: c.TopicID, offset: c.Offset})
+		}
+		if had && (!ok || old.TopicID != c.TopicID) {
+			s.out.offsets = append(s.out.offsets, offsetChange{topicPartition: at, stored: old.TopicID, removed: true})
+		}
 	}
 }
 

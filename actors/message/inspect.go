@@ -45,8 +45,28 @@ type DescribeLag struct {
 // DescribeLagReply answers DescribeLag.
 type DescribeLagReply struct {
 	Answered
-	Samples []LagSample // oldest first
+	Samples    []LagSample // oldest first
+	Topics     []string    // those that Samples cover
+	Partitions []PartitionProgress
+	Consumed   map[string]float64 // offsets per second, by topic; absent if unknown
 }
+
+// PartitionProgress is what a group's coordinator has lately seen in one partition.
+type PartitionProgress struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	// Offset is the committed offset. Without one, it is the first offset that the group should have read, or -1.
+	Offset int64 `json:"offset"`
+	// StalledMs is a lower bound on how long the group has stayed at Offset while it had records to read. Joins counts the
+	// consumers that have started in that time.
+	StalledMs int64 `json:"stalled_ms,omitempty"`
+	Joins     int   `json:"joins,omitempty"`
+	// Produced is in offsets per second; -1 if unknown.
+	Produced float64 `json:"produced"`
+}
+
+// ExpiredAcknowledged tells the lag monitor that counts of expired records have been reset.
+type ExpiredAcknowledged struct{}
 
 // LagSample is a group's lag some time ago.
 type LagSample struct {

@@ -12,6 +12,7 @@ import (
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
+	"chronik/protocol/lag"
 	"chronik/wal"
 	"chronik/wal/segment"
 )
@@ -210,6 +211,7 @@ type DeleteRecordsReply struct {
 type DescribeReplica struct {
 	ReplyTo
 	Producers bool // list active producers too
+	Retention bool // fill in the reply's Retention
 	// PauseWrites has the replica refuse records for that long, so that none follows LogEnd.
 	PauseWrites time.Duration
 }
@@ -228,6 +230,7 @@ type DescribeReplicaReply struct {
 	Commit        wal.Index
 	Voters        []VoterState // leader only
 	Producers     []ProducerInfo
+	Retention     lag.Retention
 	Inherits      bool // the log has tiered objects of the partition from which it was restored
 }
 

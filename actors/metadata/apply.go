@@ -94,6 +94,8 @@ func apply(d *cluster.Image, r *record) {
 		d.AppliedFiles = d.AppliedFiles.With(*r.AppliedFile)
 	case r.OffsetReset != nil:
 		d.OffsetResets = d.OffsetResets.With(*r.OffsetReset)
+	case r.Unread != nil:
+		d.ExpiredUnread = d.ExpiredUnread.With(*r.Unread)
 	case r.Revocations != nil:
 		d.Revocations = d.Revocations.With(r.Revocations)
 	case r.Producers != nil:

@@ -46,10 +46,11 @@ type record struct {
 	Tables  *tablesRecord  `json:"Tables,omitempty"`
 	Outside *outsideRecord `json:"Outside,omitempty"`
 
-	AppliedFile *cluster.AppliedFile `json:"AppliedFile,omitempty"` // needs feature level 6
-	Revocations cluster.Revocations  `json:"Revocations,omitempty"` // needs feature level 6
-	OffsetReset *cluster.OffsetReset `json:"OffsetReset,omitempty"` // needs feature level 7
-	Evicted     *cluster.Eviction    `json:"Evicted,omitempty"`     // needs feature level 7
+	AppliedFile *cluster.AppliedFile  `json:"AppliedFile,omitempty"` // needs feature level 6
+	Revocations cluster.Revocations   `json:"Revocations,omitempty"` // needs feature level 6
+	OffsetReset *cluster.OffsetReset  `json:"OffsetReset,omitempty"` // needs feature level 7
+	Unread      *cluster.UnreadChange `json:"Unread,omitempty"`      // needs feature level 8
+	Evicted     *cluster.Eviction     `json:"Evicted,omitempty"`     // needs feature level 7
 }
 
 type nodeRecord = cluster.Node

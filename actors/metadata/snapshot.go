@@ -74,6 +74,8 @@ type snapshot struct {
 	Outside      cluster.OutsideCatalog `json:"Outside,omitzero"`
 
 	OffsetResets cluster.OffsetResets `json:"OffsetResets,omitempty"`
+	// ExpiredUnread needs feature level 8.
+	ExpiredUnread cluster.ExpiredUnread `json:"ExpiredUnread,omitempty"`
 
 	TokenGroups bool `json:"TokenGroups,omitempty"`
 
@@ -104,6 +106,7 @@ func makeSnapshot(im *cluster.Image, pos wal.Position, conf *pb.ConfState) *snap
 	s.Revocations = im.Revocations
 	s.Evictions = im.Evictions
 	s.OffsetResets = im.OffsetResets
+	s.ExpiredUnread = im.ExpiredUnread
 	s.Outside = im.Outside
 	s.TokenGroups = im.TokenGroups
 	s.Security, s.Formation = im.Security, im.Formation
@@ -188,6 +191,7 @@ func (s *snapshot) image() *cluster.Image {
 	im.AppliedFiles = s.AppliedFiles
 	im.Evictions = s.Evictions
 	im.OffsetResets = s.OffsetResets
+	im.ExpiredUnread = s.ExpiredUnread
 	im.Outside = s.Outside
 	applyAccess(im, s.Access)
 	im.TokenGroups = s.TokenGroups

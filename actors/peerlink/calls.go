@@ -97,7 +97,7 @@ var (
 	AutopilotPartitions = add(Call[message.PartitionPageRequest, message.PartitionPage]{Name: "autopilot",
 		Level: cluster.Level4, Limit: small, Server: autopilot})
 
-	// DescribeReplica returns the Reason, HighWatermark, Waiting and LogStart of a partition's replica.
+	// DescribeReplica returns the Reason, HighWatermark, Waiting, LogStart and Retention of a partition's replica.
 	DescribeReplica = add(Call[wal.GroupID, *message.DescribeReplicaReply]{Name: "describe-replica",
 		Level: cluster.Level1, Limit: small, format: describeReplicaFormat})
 

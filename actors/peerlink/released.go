@@ -12,6 +12,7 @@ import (
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
+	"chronik/protocol/lag"
 	"chronik/wal"
 )
 
@@ -31,6 +32,8 @@ type described struct {
 	HighWatermark kafka.Offset `json:"HighWatermark"`
 	LogStart      kafka.Offset `json:"LogStart"`
 	Waiting       kafka.Offset `json:"Waiting,omitempty"` // needs feature level 5
+	// Earlier releases ignore Retention.
+	Retention lag.Retention `json:"Retention,omitzero"`
 
 	Log    *message.ReplicaLog `json:"Log,omitempty"`
 	Result *envelopeResult     `json:"Result,omitempty"`
@@ -48,12 +51,13 @@ var describeReplicaFormat = &format[wal.GroupID, *message.DescribeReplicaReply]{
 			r = &message.DescribeReplicaReply{Reason: err.Code}
 		}
 		return encodeJSON(kindDescribed,
-			&described{Token: token, Reason: r.Reason, HighWatermark: r.HighWatermark, LogStart: r.LogStart, Waiting: r.Waiting})
+			&described{Token: token, Reason: r.Reason, HighWatermark: r.HighWatermark, LogStart: r.LogStart, Waiting: r.Waiting,
+				Retention: r.Retention})
 	},
 	decodeResponse: func(f *callFrame) (*message.DescribeReplicaReply, error) {
 		a := &f.described
 		return &message.DescribeReplicaReply{Reason: a.Reason, HighWatermark: a.HighWatermark, LogStart: a.LogStart,
-			Waiting: a.Waiting}, nil
+			Waiting: a.Waiting, Retention: a.Retention}, nil
 	},
 }
 

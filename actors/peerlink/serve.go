@@ -36,7 +36,9 @@ func (l *Link) describeReplica(g wal.GroupID, reply func(*message.DescribeReplic
 		reply(&message.DescribeReplicaReply{Reason: kerror.NotLeaderOrFollower}, nil)
 		return
 	}
-	build := func(to message.ReplyTo) *message.DescribeReplica { return &message.DescribeReplica{ReplyTo: to} }
+	build := func(to message.ReplyTo) *message.DescribeReplica {
+		return &message.DescribeReplica{ReplyTo: to, Retention: true}
+	}
 	ask.For(l.box, replica, describeTimeout, build, reply)
 }
 

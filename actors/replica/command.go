@@ -30,7 +30,7 @@ type commandKind byte
 
 const (
 	cmdRoll            commandKind = 1 // seal the open segment here
-	cmdAdvanceLogStart commandKind = 2 // Offset
+	cmdAdvanceLogStart commandKind = 2 // Offset; from retention at feature level 8, also Now and From
 	cmdExpireProducers commandKind = 3 // Now, Before
 	cmdTier            commandKind = 4 // Tier; needs feature level 3
 	cmdSetProducers    commandKind = 5 // Producers; needs feature level 4
@@ -48,7 +48,9 @@ type command struct {
 	// since clients may replay old data.
 	Now, Before kafka.Timestamp
 	// DelayMs is the delivery delay of a cmdDelay. It is encoded in the place of Before.
-	DelayMs   int64
+	DelayMs int64
+	// From begins the offsets that retention has deleted without a break. It is encoded in the place of Before.
+	From      kafka.Offset
 	Tier      *tier.Change
 	Producers *producers
 	Mirror    *mirrorChange
@@ -85,6 +87,9 @@ func (c command) encode() []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(c.Now))
 	if c.Kind == cmdDelay {
 		return binary.BigEndian.AppendUint64(b, uint64(c.DelayMs))
+	}
+	if c.Kind == cmdAdvanceLogStart {
+		return binary.BigEndian.AppendUint64(b, uint64(c.From))
 	}
 	return binary.BigEndian.AppendUint64(b, uint64(c.Before))
 }
@@ -150,9 +155,12 @@ func decodeCommand(e *wal.Entry) command {
 		Now:    kafka.Timestamp(binary.BigEndian.Uint64(e.Data[11:])),
 	}
 	last := binary.BigEndian.Uint64(e.Data[19:])
-	if c.Kind == cmdDelay {
+	switch c.Kind {
+	case cmdDelay:
 		c.DelayMs = int64(last)
-	} else {
+	case cmdAdvanceLogStart:
+		c.From = kafka.Offset(last)
+	default:
 		c.Before = kafka.Timestamp(last)
 	}
 	return c

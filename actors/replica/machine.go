@@ -159,6 +159,9 @@ func (r *Replica) describe(ctx actor.Context, m *message.DescribeReplica) {
 				LastCaughtUp: kafka.Timestamp(caught.UnixMilli()), Learner: p.Learner})
 		}
 	}
+	if m.Retention {
+		out.Retention = describeRetention(r.view())
+	}
 	if m.Producers {
 		out.Producers = r.log.end.Producers.infos()
 	}

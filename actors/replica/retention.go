@@ -207,7 +207,7 @@ func (rt *retention) sweep(v *view) (commands []command) {
 	n := len(v.log.segments)
 	lastIsGone := n > 0 && v.log.segments[n-1].Sealed && kafka.Offset(v.log.segments[n-1].NextOffset) <= v.log.start
 	if start = min(start, v.log.high); start > v.log.end.LogStart || lastIsGone {
-		commands = append(commands, command{Kind: cmdAdvanceLogStart, Offset: start})
+		commands = append(commands, expiryCommand(v, start, now))
 	}
 	if e := v.log.end; e.OpenBytes > 0 {
 		// The open segment is sealed if all of it has expired, if nothing may be kept, or if its oldest

@@ -52,6 +52,10 @@ type state struct {
 	Forgotten kafka.Timestamp `json:"Forgotten,omitempty"`
 	// Delay is nil unless consumers have to wait for records.
 	Delay *delayState `json:"Delay,omitempty"`
+	// Expired is nil until retention deletes records at feature level 8.
+	Expired *expiredRange `json:"Expired,omitempty"`
+	// Markers is the number of transaction markers at the end of the log. Earlier releases ignore it.
+	Markers int64 `json:"Markers,omitempty"`
 
 	// encoder passes from one flushed state to the next; nil while there are few producers.
 	encoder *checkpointEncoder
@@ -90,6 +94,11 @@ func (s *state) applyBatch(h *batch.Header, raw []byte) {
 		s.Epochs = append(s.Epochs, epochStart{h.LeaderEpoch, h.BaseOffset, stored.CRC})
 	}
 	s.NextOffset = h.NextOffset()
+	if h.Control() {
+		s.Markers++
+	} else {
+		s.Markers = 0
+	}
 	s.recall(h)
 	if s.Producers.apply(h, raw) {
 		s.AbortedTo = s.NextOffset
@@ -115,6 +124,7 @@ func (s *state) applyCommand(c command) {
 		s.applyMirror(c.Mirror)
 	case cmdAdvanceLogStart:
 		s.LogStart = max(s.LogStart, min(c.Offset, s.NextOffset))
+		s.applyExpiry(c)
 		s.dropEpochs()
 		s.Aborted = dropAborted(s.Aborted, s.LogStart)
 		if s.AbortedTo <= s.LogStart {

@@ -91,6 +91,7 @@ func (p *partition) outOfRange(ctx actor.Context, m *message.FetchReply) {
 		p.nothing(ctx)
 		return
 	}
+	p.countExpired(p.reading.from)
 	p.w.Advance(int64(m.LogStart))
 	ask := p.reading.ask
 	p.reading = nil

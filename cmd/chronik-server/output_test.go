@@ -29,7 +29,7 @@ func TestManualNamesEveryJSONField(t *testing.T) {
 			check(typ.Elem())
 		case typ.Kind() == reflect.Struct && typ != reflect.TypeFor[time.Time]():
 			for field := range typ.Fields() {
-				if !field.IsExported() && !field.Anonymous { // not part of the JSON
+				if (!field.IsExported() && !field.Anonymous) || field.Tag.Get("json") == "-" { // not part of the JSON
 					continue
 				}
 				name := strings.TrimSuffix(field.Tag.Get("json"), ",omitempty")

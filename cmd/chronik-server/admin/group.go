@@ -31,6 +31,8 @@ type Member struct {
 	ClientID   string           `json:"client_id"`
 	Host       string           `json:"host"`
 	Assignment []TopicPartition `json:"assignment"`
+	// Topics are those that the member subscribes to by name.
+	Topics []string `json:"-"`
 }
 
 // GroupDescription is a group with its members and lag.
@@ -45,6 +47,8 @@ type GroupDescription struct {
 	Waiting int64 `json:"waiting,omitempty"`
 	// Stuck is nil unless dead letters cannot be written, or that is unknown.
 	Stuck *StuckLetters `json:"stuck_letters,omitempty"`
+	// Why is set by Explain.
+	Why *Explanation `json:"why,omitempty"`
 }
 
 // IncompleteError is returned with a partial list when some nodes did not respond.
@@ -209,7 +213,11 @@ func (svc *GroupService) classicMembers(ctx context.Context, name string) (out [
 				assigned.Add(t.Topic, t.Partitions...)
 			}
 		}
-		out = append(out, Member{m.MemberID, deref(m.InstanceID), m.ClientID, m.ClientHost, partitionsOf(assigned)})
+		member := Member{m.MemberID, deref(m.InstanceID), m.ClientID, m.ClientHost, partitionsOf(assigned), nil}
+		if subscription, ok := m.Join.AsConsumer(); ok {
+			member.Topics = subscription.Topics
+		}
+		out = append(out, member)
 	}
 	return out, cmp.Or(err, groups[name].Err)
 }
@@ -217,7 +225,7 @@ func (svc *GroupService) classicMembers(ctx context.Context, name string) (out [
 func (svc *GroupService) consumerMembers(ctx context.Context, name string) (out []Member, err error) {
 	groups, err := svc.client.adm.DescribeConsumerGroups(ctx, name)
 	for _, m := range groups[name].Members {
-		out = append(out, Member{m.MemberID, deref(m.InstanceID), m.ClientID, m.ClientHost, partitionsOf(m.Assignment)})
+		out = append(out, Member{m.MemberID, deref(m.InstanceID), m.ClientID, m.ClientHost, partitionsOf(m.Assignment), m.SubscribedTopics})
 	}
 	return out, cmp.Or(err, groups[name].Err)
 }
@@ -225,7 +233,7 @@ func (svc *GroupService) consumerMembers(ctx context.Context, name string) (out 
 func (svc *GroupService) shareMembers(ctx context.Context, name string) (out []Member, err error) {
 	groups, err := svc.client.adm.DescribeShareGroups(ctx, name)
 	for _, m := range groups[name].Members {
-		out = append(out, Member{m.MemberID, "", m.ClientID, m.ClientHost, partitionsOf(m.Assignment)})
+		out = append(out, Member{m.MemberID, "", m.ClientID, m.ClientHost, partitionsOf(m.Assignment), m.SubscribedTopicNames})
 	}
 	return out, cmp.Or(err, groups[name].Err)
 }
@@ -260,7 +268,7 @@ func (svc *GroupService) streamsMembers(ctx context.Context, name string) (out [
 					assigned.Add(topic, task.Partitions...)
 				}
 			}
-			out = append(out, Member{m.MemberID, deref(m.InstanceID), m.ClientID, m.ClientHost, partitionsOf(assigned)})
+			out = append(out, Member{m.MemberID, deref(m.InstanceID), m.ClientID, m.ClientHost, partitionsOf(assigned), nil})
 		}
 	}
 	return out, nil

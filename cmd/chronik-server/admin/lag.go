@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"chronik/protocol/acl"
 	"chronik/protocol/lag"
 )
 
@@ -18,8 +19,9 @@ import (
 type PartitionLag struct {
 	TopicPartition
 	// Offset is the committed offset, or a share group's start offset.
-	Offset    int64 `json:"offset"`
-	EndOffset int64 `json:"end_offset"`
+	Offset      int64 `json:"offset"`
+	StartOffset int64 `json:"log_start_offset"`
+	EndOffset   int64 `json:"end_offset"`
 	// Lag is the number of retained offsets that the group has yet to consume; -1 if unknown.
 	Lag int64 `json:"lag"`
 	// LagSeconds is the age of the first such record, by its timestamp; -1 if unknown.
@@ -28,6 +30,8 @@ type PartitionLag struct {
 	// plus a share group's records that wait for a retry. They are not lag.
 	Waiting int64 `json:"waiting,omitempty"`
 	DelayMs int64 `json:"delay_ms,omitempty"`
+	// OnlyMarkers is set if the lag is known to consist of transaction markers.
+	OnlyMarkers bool `json:"-"`
 	// Members are the ids of the members that the partition is assigned to.
 	Members []string `json:"members"`
 }
@@ -82,8 +86,8 @@ func (svc *OffsetService) measureLag(ctx context.Context, d *GroupDescription, r
 	logs := svc.logRanges(ctx, set)
 	parts := slices.DeleteFunc(partitionsOf(set), logs.deleted)
 	for _, p := range parts {
-		x := PartitionLag{TopicPartition: p, Offset: -1, EndOffset: logs.bounds[p].end, Lag: lag.Unknown, LagSeconds: lag.Unknown,
-			Members: list(owners[p])}
+		x := PartitionLag{TopicPartition: p, Offset: -1, StartOffset: logs.bounds[p].start, EndOffset: logs.bounds[p].end,
+			Lag: lag.Unknown, LagSeconds: lag.Unknown, Members: list(owners[p])}
 		if o, ok := offsets[p]; ok && o.offset >= 0 {
 			x.Offset, x.Lag = o.offset, o.lagIn(logs.bounds[p])
 			x.Waiting = o.waiting
@@ -93,18 +97,24 @@ func (svc *OffsetService) measureLag(ctx context.Context, d *GroupDescription, r
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
 	svc.addDelays(ctx, d.Offsets)
+	readable := map[string]bool{}
+	for _, x := range d.Offsets {
+		if _, asked := readable[x.Topic]; readRecords && x.Lag > 0 && !asked {
+			readable[x.Topic] = !svc.client.Access.Denies(ctx, acl.Read, acl.Topic, x.Topic)
+		}
+	}
 	parallel(len(parts), concurrency, func(i int) {
 		x := &d.Offsets[i]
 		if x.Lag == 0 {
 			x.LagSeconds = 0
 		}
-		if x.Lag <= 0 || x.EndOffset < 0 || !readRecords {
+		if x.Lag <= 0 || x.EndOffset < 0 || !readable[x.Topic] {
 			return
 		}
 		from := max(x.Offset, logs.bounds[x.TopicPartition].start)
 		switch first, err := svc.client.Records.peek(ctx, logs.topics[x.Topic], x.Partition, from, x.EndOffset, readUncommitted); {
 		case err == nil && first == nil:
-			x.LagSeconds = 0
+			x.LagSeconds, x.OnlyMarkers = 0, true
 		case err == nil:
 			x.SetAge(first.Timestamp, time.Now())
 		}

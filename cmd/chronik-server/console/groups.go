@@ -93,6 +93,9 @@ func (c *call) describeGroup() (out groupView, err error) {
 	}
 	c.addLagSeconds(d)
 	d.SumLag()
+	explain, cancel := c.partContext()
+	defer cancel()
+	c.admin.Groups.Explain(explain, d)
 	if err := sortRows(c, d.Offsets); err != nil {
 		return out, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/api/admincall"
 	"chronik/actors/message"
 	"chronik/cmd/chronik-server/admin"
 )
@@ -15,10 +16,7 @@ import (
 // peekBytes is what is fetched of a partition to see one record.
 const peekBytes = 16 << 10
 
-type lagPoint struct {
-	TimeMs int64 `json:"time_ms"`
-	Lag    int64 `json:"lag"`
-}
+type lagPoint = admincall.LagPoint
 
 type lagView struct {
 	Points []lagPoint `json:"points"`
@@ -35,7 +33,7 @@ func (in *inspector) lagTrend(group string) (points []lagPoint) {
 	answer, _ := future.Result()
 	if r, ok := answer.(*message.DescribeLagReply); ok {
 		for _, s := range r.Samples {
-			points = append(points, lagPoint{time.Now().Add(-s.Age).UnixMilli(), s.Records})
+			points = append(points, lagPoint{TimeMs: time.Now().Add(-s.Age).UnixMilli(), Lag: s.Records})
 		}
 	}
 	return points
@@ -45,6 +43,11 @@ func (c *call) groupLag() (lagView, error) {
 	g, err := c.admin.Groups.Find(c.ctx, c.query("id"))
 	if err != nil {
 		return lagView{}, err
+	}
+	if !c.rights().describeCluster() { // which the inspector needs
+		history, err := c.admin.Groups.LagHistory(c.ctx, g)
+		c.noteMissing("earlier lag", err)
+		return lagView{history, c.partial()}, nil
 	}
 	found := c.inspect("earlier lag", []int32{g.Coordinator}, inspection{Group: &g.Name})
 	return lagView{nonNil(found[g.Coordinator].Lag), c.partial()}, nil
@@ -92,7 +95,8 @@ func (c *call) addLagSeconds(d *admin.GroupDescription) {
 		}
 		for index, p := range s.parts {
 			if !p.failed && p.end >= 0 && p.next >= p.end { // only markers were left
-				behind[topic][index].LagSeconds = 0
+				o := behind[topic][index]
+				o.LagSeconds, o.OnlyMarkers = 0, true
 			}
 		}
 	}

@@ -147,7 +147,7 @@ func (d *document) schemaOf(t reflect.Type) *schema {
 }
 
 // distinctNames has the schemas' names of types whose Go name another package uses too.
-var distinctNames = map[string]string{"acl.Member": "UserGroupMember"}
+var distinctNames = map[string]string{"acl.Member": "UserGroupMember", "lagcause.Finding": "LagFinding"}
 
 // releasedNames keeps the schemas' names when Go types are renamed, since generated clients name their types after them.
 var releasedNames = map[string]string{"AutopilotAction": "Action", "BlockedMoves": "Blocked", "PartitionMove": "Move"}

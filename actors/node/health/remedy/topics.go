@@ -35,6 +35,16 @@ var (
 		Command: "group reset {GROUP} --undo",
 		When:    "A group's offsets were reset by mistake.",
 	}
+	AcknowledgeExpired = Safe{
+		Name:    "acknowledge-expired",
+		Command: "group acknowledge {GROUP}",
+		When:    "Records expired before a group read them, and the loss is handled.",
+	}
+	ResetGroup = Safe{
+		Name:    "reset-group",
+		Command: "group reset {GROUP} --topic {TOPIC} --to-time {TIME}",
+		When:    "A group's offsets are beyond the end of a topic. The command asks.",
+	}
 	SetTopicConfig = Safe{
 		Name:    "set-topic-config",
 		Command: "topic alter {TOPIC} --config {KEY}={VALUE}",
@@ -90,4 +100,4 @@ var (
 
 var topicRows = []Entry{PreviewTrim, Trim, TrimAll, DeleteTopic, RestoreTopic, SetTopicConfig,
 	NameTable, PublishTables, ReplaceEntry,
-	FreezeTable, RepairTable, DropTable, AbortHanging, AbortTransaction, UndoReset}
+	FreezeTable, RepairTable, DropTable, AbortHanging, AbortTransaction, UndoReset, AcknowledgeExpired, ResetGroup}

@@ -100,8 +100,7 @@ function lagChart(view, id) {
   const update = () => view.signal.aborted || element.update(
     [...earlier.filter(p => !(p.time_ms >= own[0]?.time_ms)), ...own]
       .filter(p => p.time_ms > Date.now() - 3600e3), 90);
-  const past = may('DESCRIBE') ? api('GET', '/group/lag', {query: {id}, signal: view.signal}) : Promise.resolve({points: []});
-  past.then(({points}) => {
+  api('GET', '/group/lag', {query: {id}, signal: view.signal}).then(({points}) => {
     earlier = points;
     update();
   }, error => {
@@ -119,6 +118,13 @@ function later(element) {
   return element;
 }
 
+/** Shows the cause of a group's lag, or a loss. Commands are in backquotes. */
+function finding({cause, text, next}) {
+  if (['caught_up', 'keeping_up', 'catching_up', 'unknown'].includes(cause)) return h('p', muted(sentence(text)));
+  return notice('warning', h('div', h('b', sentence(text))),
+    next && h('div', `Next: ${next}.`.split('`').map((part, i) => i % 2 ? h('code', part) : part)));
+}
+
 function statusTab(view, id, described) {
   const lag = lagChart(view, id);
   return live(view, '/group', () => ({id, ...listQuery(view)}), g => {
@@ -128,9 +134,10 @@ function statusTab(view, id, described) {
     return [
       stuckNotices(g.stuck_letters),
       g.history?.waiting && notice('warning', `The rebalance is waiting for ${g.history.waiting.join('; ')}.`),
-      g.lag < 0 && g.offsets.some(o => o.offset >= 0) &&
-        notice('warning', 'The lag is unknown, because a partition is unavailable.'),
+      g.why.findings.map(finding),
       tiles({'Lag in records': count(g.lag), 'Lag in time': duration(g.lag_seconds),
+        ...g.why.uncommitted > 0 && {'Without an offset': count(g.why.uncommitted)},
+        ...g.why.expired > 0 && {'Expired unread': count(g.why.expired)},
         ...delayed && {'Not due yet': count(g.waiting ?? 0)}, State: g.state, Type: g.type, Members: count(g.member_count)}),
       visibleOnly() && later(visibleOnly()),
       later(lag),

@@ -2,15 +2,14 @@ package datacmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"chronik/actors/message"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/command"
 	"chronik/cmd/chronik-server/internal/term"
-	"chronik/protocol/extension"
 	"chronik/protocol/lag"
 )
 
@@ -19,6 +18,9 @@ type rebalanceReport struct {
 	admin.Rebalances `yaml:",inline"`
 	Delayed          []delayedTopic      `json:"delayed,omitempty" yaml:"delayed,omitempty"`
 	Stuck            *admin.StuckLetters `json:"stuck_letters,omitempty" yaml:"stuck_letters,omitempty"`
+	Why              *explanation        `json:"why,omitempty" yaml:"why,omitempty"`
+	// unrecorded is set if the cluster keeps no rebalance history.
+	unrecorded bool
 }
 
 // delayedTopic is a group's progress in a topic with delivery.delay.ms, or with records that wait for a retry.
@@ -67,30 +69,43 @@ func groupWhy(r *command.Run) error {
 	history, err := command.Query(r, func(ctx context.Context) (*admin.Rebalances, error) {
 		return r.Client.Groups.Rebalances(ctx, r.CLI.Args().First())
 	})
-	if errors.Is(err, admin.ErrNotFound) { // Kafka answers so for every classic group
-		if chronik, err := command.Query(r, r.Client.Cluster.RunsChronik); err == nil && !chronik {
-			return extension.NeedsChronik()
-		}
-	}
-	if err != nil {
+	f := &rebalanceReport{}
+	if err == nil {
+		f.Rebalances = *history
+	} else if chronik, unknown := command.Query(r, r.Client.Cluster.RunsChronik); unknown == nil && !chronik {
+		f.unrecorded = true
+	} else {
 		return err
 	}
-	f := &rebalanceReport{Rebalances: *history}
-	// Best effort: the rebalances are worth showing even if the offsets cannot be read.
-	_ = r.Do(func(ctx context.Context) error {
-		g, err := r.Client.Groups.DescribeOffsets(ctx, history.Group)
-		if err == nil {
-			f.Delayed, f.Stuck = delayedTopics(g), g.Stuck
-		}
+	g, err := explainGroup(r, r.Client.Groups.Describe)
+	switch {
+	case err == nil:
+		f.Delayed, f.Stuck, f.Why = delayedTopics(g), g.Stuck, (*explanation)(g.Why)
+	case f.unrecorded:
 		return err
-	})
+	default: // the rebalances are worth showing anyway
+		r.Note("the lag is unknown: %v", err)
+	}
+	if f.unrecorded {
+		f.Coordinator = g.Coordinator
+		f.Flight = message.Flight{Group: g.Name, Type: g.Type, State: g.State, Epoch: -1, Episodes: []message.Episode{}}
+	}
 	return r.Show(f, f.table)
 }
 
-// table prints the rebalances for people, the newest last.
+// table prints the cause of the lag, and the rebalances, the newest last.
 func (f *rebalanceReport) table(s *term.Sheet) {
+	why := (*admin.Explanation)(f.Why)
+	if f.unrecorded {
+		s.Line("group %s (%s): %s; coordinated by node %d", f.Group, f.Type, f.State, f.Coordinator)
+		printFindings(s, why)
+		s.Line("the cluster does not record rebalances")
+		return
+	}
 	s.Line("group %s (%s): %s, epoch %d; coordinated by node %d since %s",
 		f.Group, f.Type, f.State, f.Epoch, f.Coordinator, f.Since.Local().Format(time.DateTime))
+	printFindings(s, why)
+	printHistory(s, why)
 	for _, w := range f.Waiting {
 		s.Line("waiting for %s", w)
 	}

@@ -24,12 +24,12 @@ func Group() command.Command {
 		Subcommands: []command.Command{
 			{
 				Name: "list", Run: listGroups, IfCutOff: admin.ReadFromPeer,
-				Summary: "list groups with their types and states",
+				Summary: "list groups with their states and lag",
 			},
 			{
 				Name: "describe", Args: "GROUP", Run: describeGroup, IfCutOff: admin.ReadFromPeer, Complete: command.GroupNames,
 				Spellings: groupSpellings,
-				Summary:   "show members, offsets, and lag in records and in seconds",
+				Summary:   "show members, offsets, lag in records and in seconds, and its cause",
 				Example:   "billing",
 			},
 			{
@@ -66,9 +66,14 @@ func Group() command.Command {
 			{
 				Name: "why", Args: "GROUP", Run: groupWhy, IfCutOff: admin.ReadFromPeer, Complete: command.GroupNames,
 				Spellings: groupSpellings,
-				Summary:   "show the cause and duration of recent rebalances, and which members one is waiting for",
+				Summary:   "show why a group is behind, and the causes of its recent rebalances",
 				Details:   "The coordinator keeps the last 64 rebalances; the last 8 survive a coordinator change.",
 				Example:   "billing",
+			},
+			{
+				Name: "acknowledge", Args: "GROUP", Run: acknowledgeExpired, Complete: command.GroupNames,
+				Summary: "reset the count of records that expired unread, which ends its alert",
+				Example: "billing",
 			},
 			command.ConfigCommands("config", "show and change the configs of groups", admin.GroupConfigs, command.GroupNames,
 				"billing share.record.lock.duration.ms=1min"),
@@ -93,23 +98,31 @@ func listGroups(r *command.Run) error {
 	if err == nil {
 		r.NoteEmpty(len(groups), "there is no group that you may describe")
 	}
-	return cmp.Or(err, r.Show(groups, func(s *term.Sheet) {
-		s.Row("GROUP", "TYPE", "STATE", "COORDINATOR")
-		for _, g := range groups {
-			s.Row(g.Name, g.Type, g.State, g.Coordinator)
+	var rows []admin.GroupBacklog
+	unknown := r.Do(func(ctx context.Context) (err error) {
+		rows, err = r.Client.Offsets.Backlogs(ctx, groups)
+		return err
+	})
+	if unknown != nil {
+		r.Note("the lag of some groups is unknown: %v", unknown)
+	}
+	return cmp.Or(err, r.Show(rows, func(s *term.Sheet) {
+		s.Row("GROUP", "TYPE", "STATE", "COORDINATOR", "LAG", "ALSO UNREAD")
+		for _, g := range rows {
+			s.Row(g.Name, g.Type, g.State, g.Coordinator, term.CountText(g.Lag), unreadText(g.Unread))
 		}
 	}))
 }
 
 func lagText(g *admin.GroupDescription) string {
-	switch {
-	case g.Lag < 0:
-		return "unknown"
-	case slices.ContainsFunc(g.Offsets, func(x admin.PartitionLag) bool { return x.Offset < 0 }):
-		return fmt.Sprintf("%s, %s (in the partitions with an offset)", term.Plural(int(g.Lag), "record"),
-			ageText(g.LagSeconds))
+	text := "unknown"
+	if g.Lag >= 0 {
+		text = term.Plural(int(g.Lag), "record") + ", " + ageText(g.LagSeconds)
 	}
-	return term.Plural(int(g.Lag), "record") + ", " + ageText(g.LagSeconds)
+	if more := unreadText(g.Why.Unread); more != "" {
+		text += "; also " + more
+	}
+	return text
 }
 
 func ageText(seconds float64) string {
@@ -133,9 +146,7 @@ func partitionsText(parts []admin.TopicPartition) string {
 }
 
 func describeGroup(r *command.Run) error {
-	g, err := command.Query(r, func(ctx context.Context) (*admin.GroupDescription, error) {
-		return r.Client.Groups.Describe(ctx, r.CLI.Args().First())
-	})
+	g, err := explainGroup(r, r.Client.Groups.Describe)
 	if err != nil {
 		return err
 	}
@@ -146,6 +157,7 @@ func describeGroup(r *command.Run) error {
 		printLines(s, g.Stuck.Lines())
 		if len(g.Offsets) > 0 {
 			s.Line("lag: %s", lagText(g))
+			printFindings(s, g.Why)
 			printDelayed(s, delayedTopics(g))
 			s.Line("")
 			s.Row("TOPIC", "PARTITION", "OFFSET", "END", "LAG", "LAG TIME", "MEMBER")

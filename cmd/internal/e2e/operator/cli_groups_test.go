@@ -31,6 +31,14 @@ func cliGroups(c e2e.CommandLine) {
 		g.Offsets[0].Offset != 2 {
 		c.Errorf("describe: %+v", g)
 	}
+	if out := c.Run("group why readers"); !strings.Contains(out, "why: the group has no members, and has not read 3 records") {
+		c.Errorf("why: %s", out)
+	}
+	if all := e2e.Decoded[[]admin.GroupBacklog](c, "group list"); !slices.ContainsFunc(all, func(g admin.GroupBacklog) bool {
+		return g.Name == "readers" && g.Lag == 3
+	}) {
+		c.Errorf("list: %+v", all)
+	}
 	c.Prints("2\n3\n4\n", "topic consume events --group readers --to-end")
 	c.Prints("", "topic consume events --group readers --to-end")
 
@@ -60,7 +68,7 @@ func cliGroups(c e2e.CommandLine) {
 	c.Fails(1, "it is internal", "topic delete __consumer_offsets --yes")
 	c.Fails(2, "add --yes", "group delete readers")
 	c.Prints("deleted group readers\n", "group delete readers --yes")
-	for _, command := range []string{"describe", "delete --yes", "reset --to-end"} {
+	for _, command := range []string{"describe", "why", "delete --yes", "reset --to-end"} {
 		c.Fails(1, `group "readers" does not exist`, "group "+command+" readers")
 	}
 	c.Run("group reset prepared --topic events --to-end --yes")

@@ -82,7 +82,7 @@ func TestCLIAgainstKafka(t *testing.T) {
 	cliHangingTransaction(c)
 	c.Run("topic create unrecorded")
 	c.Warns("the cluster does not record resets", "group reset unrecorded --topic unrecorded --to-end --yes")
-	for _, line := range []string{"group reset unrecorded --undo", "group why unrecorded", "topic list --deleted", "cluster upgrade"} {
+	for _, line := range []string{"group reset unrecorded --undo", "topic list --deleted", "cluster upgrade"} {
 		c.Fails(1, "needs Chronik", line)
 	}
 }

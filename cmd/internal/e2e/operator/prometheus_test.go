@@ -172,7 +172,9 @@ func TestPrometheus(t *testing.T) {
 		`kafka_consumergroup_lag{partition="0", consumergroup=`+group+`} == 6`,
 		`kafka_consumergroup_members{consumergroup="live"} == 1`)
 	p.await(t, dashboardQueries(t)...)
-	p.await(t, regexp.MustCompile(`chronik_\w+`).FindAllString(monitoringFile(t, "alerts.yml"), -1)...)
+	// The faults of groups have series only while they last; see TestFaultsHaveAlerts in package group.
+	rules := regexp.MustCompile(`expr: chronik_group_topic_\w+ > 0\n`).ReplaceAllString(monitoringFile(t, "alerts.yml"), "")
+	p.await(t, regexp.MustCompile(`chronik_\w+`).FindAllString(rules, -1)...)
 	load.Stop()
 	for _, n := range c.Nodes {
 		checkExposition(t, n)
@@ -227,6 +229,13 @@ func TestAlertRules(t *testing.T) {
 		"ChronikSlowDisk": {
 			bucket + `{le="0.5"} 0x20`, bucket + `{le="1"} 0+9x20`, bucket + `{le="+Inf"} 0+9x20`},
 		"ChronikConsumerLag": {"chronik_group_topic_lag_seconds 700x20", "chronik_group_topic_lag_records 500x20"},
+
+		"ChronikRecordsExpiredUnread":  {"chronik_group_topic_expired_records 1x20", `chronik_conditions{severity="warning",kind="group_records_expired"} 1x20`},
+		"ChronikConsumerNearRetention": {"chronik_group_topic_expiring_records 1x20"},
+		"ChronikPartitionsUnassigned":  {"chronik_group_topic_unassigned_partitions 1x20"},
+		"ChronikPartitionsUncommitted": {"chronik_group_topic_uncommitted_partitions 1x20"},
+		"ChronikOffsetsBeyondEnd":      {"chronik_group_topic_beyond_end_partitions 1x20"},
+		"ChronikConsumerLagUnknown":    {"chronik_group_topic_unknown_partitions 1x20"},
 	}
 	rules := monitoringFile(t, "alerts.yml")
 	tests := "rule_files: [alerts.yml]\ntests:\n"

@@ -1,0 +1,128 @@
+package api
+
+import (
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"chronik/actors/api/admincall"
+	"chronik/actors/cluster"
+)
+
+// throttledLately is how long after its last pause a client still counts as throttled.
+const throttledLately = 30 * time.Second
+
+// fetchActivity records when a connection last fetched, for `group why`. Only the connection writes it, and a fetch
+// takes no lock. Times are monotonic.
+type fetchActivity struct {
+	client         admincall.LagClient
+	at             atomic.Int64
+	throttledUntil atomic.Int64 // 0: never throttled
+	readCommitted  atomic.Bool
+	topic          atomic.Pointer[cluster.Topic] // one that it has fetched lately; it decides who may see the activity
+}
+
+// fetchActivities has an entry for each open connection that has fetched, by client id.
+type fetchActivities struct {
+	mu   sync.Mutex
+	byID map[string]map[*fetchActivity]struct{}
+}
+
+// noteFetch records a Fetch or ShareFetch. topic may be nil.
+func (c *Call) noteFetch(topic *cluster.Topic, readCommitted bool) {
+	a := c.Client.fetching
+	if a == nil || a.client.ID != c.Header.ClientID {
+		all := &c.Client.Shared.fetching
+		all.remove(a)
+		a = &fetchActivity{client: admincall.LagClient{ID: strings.Clone(c.Header.ClientID), Host: c.Client.Host}}
+		c.Client.fetching = a
+		defer all.add(a)
+	}
+	a.at.Store(int64(c.Monotonic()))
+	if a.readCommitted.Load() != readCommitted {
+		a.readCommitted.Store(readCommitted)
+	}
+	if topic != nil && a.topic.Load() != topic {
+		a.topic.Store(topic)
+	}
+}
+
+// noteThrottled records that a quota pauses a connection after a fetch.
+func (c *Call) noteThrottled(pause time.Duration) {
+	if a := c.Client.fetching; pause > 0 && a != nil {
+		a.throttledUntil.Store(int64(c.Monotonic() + pause))
+	}
+}
+
+func (all *fetchActivities) add(a *fetchActivity) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.byID == nil {
+		all.byID = map[string]map[*fetchActivity]struct{}{}
+	}
+	if all.byID[a.client.ID] == nil {
+		all.byID[a.client.ID] = map[*fetchActivity]struct{}{}
+	}
+	all.byID[a.client.ID][a] = struct{}{}
+}
+
+func (all *fetchActivities) remove(a *fetchActivity) {
+	if a == nil {
+		return
+	}
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	delete(all.byID[a.client.ID], a)
+	if len(all.byID[a.client.ID]) == 0 {
+		delete(all.byID, a.client.ID)
+	}
+}
+
+func (all *fetchActivities) of(id string) (found []*fetchActivity) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for a := range all.byID[id] {
+		found = append(found, a)
+	}
+	return found
+}
+
+// describe sums up the connections of clients. It omits a client that has a connection that is not visible. It also omits
+// one whose id has fetched only from other hosts, since a client may reach each node from another address.
+func (all *fetchActivities) describe(clients []admincall.LagClient, now time.Duration,
+	visible func(*cluster.Topic) bool) (out []admincall.Fetcher) {
+	seen := map[string]bool{} // by id: whether any host has fetched
+	found, omitted := map[admincall.LagClient]admincall.Fetcher{}, map[admincall.LagClient]bool{}
+	for _, client := range clients {
+		if _, done := seen[client.ID]; done {
+			continue
+		}
+		connections := all.of(client.ID)
+		seen[client.ID] = len(connections) > 0
+		for _, a := range connections {
+			if t := a.topic.Load(); t != nil && !visible(t) {
+				omitted[a.client] = true
+			}
+			f, known := found[a.client]
+			if idle := max(now-time.Duration(a.at.Load()), 0).Milliseconds(); !known || idle < f.IdleMs {
+				f.LagClient, f.IdleMs = a.client, idle
+			}
+			until := time.Duration(a.throttledUntil.Load())
+			f.Throttled = f.Throttled || (until != 0 && now-until < throttledLately)
+			f.ReadCommitted = f.ReadCommitted || a.readCommitted.Load()
+			found[a.client] = f
+		}
+	}
+	for _, client := range clients {
+		switch f, known := found[client]; {
+		case omitted[client]:
+		case known:
+			out = append(out, f)
+		case !seen[client.ID]:
+			out = append(out, admincall.Fetcher{LagClient: client, IdleMs: -1})
+		}
+		omitted[client] = true // it may be named twice
+	}
+	return out
+}

@@ -1,0 +1,84 @@
+package replica
+
+import (
+	"chronik/actors/cluster"
+	"chronik/protocol/kafka"
+	"chronik/protocol/lag"
+)
+
+// expiredRange is the last run of offsets that retention has deleted. With it, a group's coordinator can tell records that
+// expired unread from those that were trimmed. It is immutable.
+type expiredRange struct {
+	From kafka.Offset `json:"From"`
+	To   kafka.Offset `json:"To"`
+	// Start is the log start offset that retention set. It is beyond To if the log ended in transaction markers.
+	Start kafka.Offset    `json:"Start"`
+	At    kafka.Timestamp `json:"At"`
+}
+
+// expiryCommand returns the command with which retention moves the log start offset.
+func expiryCommand(v *view, start kafka.Offset, now kafka.Timestamp) command {
+	c := command{Kind: cmdAdvanceLogStart, Offset: start}
+	from := v.log.end.LogStart
+	segments, _ := retained(v)
+	for _, s := range segments { // those that compaction has emptied are no loss
+		if !s.Sealed || s.Bytes > 0 {
+			break
+		}
+		from = max(from, kafka.Offset(s.NextOffset))
+	}
+	if from >= start || !v.o.Node.View.Image().AtLeast(cluster.Level8) {
+		return c
+	}
+	if last := v.log.end.Expired; last != nil && last.Start == from {
+		from = last.From
+	}
+	c.Now, c.From = now, from
+	return c
+}
+
+// applyExpiry records the offsets that a cmdAdvanceLogStart deletes, if it comes from retention.
+func (s *state) applyExpiry(c command) {
+	if c.Now != 0 {
+		s.Expired = &expiredRange{From: c.From, To: min(c.Offset, s.recordsEnd()), Start: c.Offset, At: c.Now}
+	}
+}
+
+// recordsEnd returns the offset after the last batch that is not a transaction marker.
+func (s *state) recordsEnd() kafka.Offset { return s.NextOffset - kafka.Offset(s.Markers) }
+
+// describeRetention returns what retention has deleted, and will delete soon.
+func describeRetention(v *view) (r lag.Retention) {
+	if e := v.log.end.Expired; e != nil {
+		r.From, r.To, r.AtMs = int64(e.From), int64(min(e.To, v.log.start)), int64(e.At)
+	}
+	if retains(v) {
+		due, _ := v.readable(false)
+		r.DueTo = int64(min(nearRetention(v), due, v.log.end.recordsEnd()))
+	}
+	return r
+}
+
+// nearRetention returns the offset below which segments have used up four fifths of retention.ms or retention.bytes.
+func nearRetention(v *view) (end kafka.Offset) {
+	now, ms, limit := v.o.Node.Expiry().Now.UnixMilli(), v.cfg.RetentionMs, v.cfg.RetentionBytes
+	old := func(newest int64) bool { return ms >= 0 && newest >= 0 && now-newest > ms-ms/5 }
+	segments, size := retained(v)
+	for i, s := range segments {
+		if open := !s.Sealed && i == len(segments)-1; open { // it may have newer records in memory
+			break
+		}
+		size -= s.Bytes
+		excess := limit >= 0 && size >= limit-limit/5
+		if s.Bytes > 0 && !excess && !old(s.MaxTimestamp) {
+			return end
+		}
+		if s.Bytes > 0 {
+			end = kafka.Offset(s.NextOffset)
+		}
+	}
+	if e := v.log.end; e.OpenBytes > 0 && old(int64(e.OpenMax)) {
+		return e.NextOffset
+	}
+	return end
+}

@@ -1,0 +1,31 @@
+//go:build e2e
+
+package admin
+
+import (
+	"fmt"
+	"testing"
+
+	"chronik/actors/api/admincall"
+	"chronik/protocol/must"
+)
+
+func TestLagRequestsFitTheirLimit(t *testing.T) {
+	const n = 30_000
+	req := admincall.LagFactsRequest{Explain: new("g"), Partitions: map[string][]int32{}}
+	for i := range int32(n) {
+		req.Groups = append(req.Groups, fmt.Sprint("<group>", i))
+		req.Clients = append(req.Clients, admincall.LagClient{ID: fmt.Sprint(i)})
+		req.Partitions["t"] = append(req.Partitions["t"], i)
+	}
+	items := 0
+	for _, part := range splitLagRequest(req) {
+		items += len(part.Groups) + len(part.Clients) + len(part.Partitions["t"])
+		if size := len(must.JSON(part)); size > admincall.LagFacts.Limit {
+			t.Errorf("a request of %d bytes", size)
+		}
+	}
+	if items != 3*n {
+		t.Errorf("%d of %d items", items, 3*n)
+	}
+}

@@ -1,0 +1,345 @@
+package lagcause
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"chronik/actors/node/health"
+	"chronik/actors/node/health/remedy"
+	"chronik/cmd/chronik-server/internal/term"
+	"chronik/protocol/config"
+)
+
+// Cause names a finding.
+type Cause string
+
+// Causes of lag. Diagnose returns exactly one of them.
+const (
+	CaughtUp        Cause = "caught_up"
+	KeepingUp       Cause = "keeping_up"
+	CatchingUp      Cause = "catching_up"
+	Unavailable     Cause = "unavailable"
+	BeyondEnd       Cause = "beyond_end"
+	Restarting      Cause = "restarting"
+	NoMembers       Cause = "no_members"
+	Rebalancing     Cause = "rebalancing"
+	Unassigned      Cause = "unassigned"
+	OpenTransaction Cause = "open_transaction"
+	Quota           Cause = "quota"
+	NotFetching     Cause = "not_fetching"
+	NoOffset        Cause = "no_offset"
+	Stalled         Cause = "stalled"
+	HotPartition    Cause = "hot_partition"
+	IdleMembers     Cause = "idle_members"
+	Slow            Cause = "slow"
+	Unknown         Cause = "unknown"
+)
+
+// Losses, which Diagnose returns besides the cause.
+const (
+	Expired  Cause = "expired"
+	Expiring Cause = "expiring"
+)
+
+const (
+	// Recent is the lag in time that ordinary commit intervals explain.
+	Recent = 10 * time.Second
+	// silentFor is how long a member may go without a fetch, and stalledFor without a commit.
+	silentFor  = 30 * time.Second
+	stalledFor = time.Minute
+	// manyJoins is how many starts at one offset show a crash loop.
+	manyJoins = 3
+)
+
+// Finding is one line about a group, with the next step.
+type Finding struct {
+	Cause Cause  `json:"cause"`
+	Text  string `json:"text"`
+	// Next is empty if nothing needs to be done.
+	Next     string          `json:"next,omitempty"`
+	Remedies []remedy.Remedy `json:"remedies,omitempty"`
+}
+
+func found(cause Cause, format string, args ...any) *Finding {
+	return &Finding{Cause: cause, Text: fmt.Sprintf(format, args...)}
+}
+
+func (f *Finding) advise(format string, args ...any) *Finding {
+	advice := remedy.Advise(format, args...)
+	f.Next, f.Remedies = advice.Text, advice.Remedies
+	return f
+}
+
+// Diagnose returns the cause of a group's lag, followed by any records that it has lost or is about to lose.
+func Diagnose(f Facts) []Finding {
+	d := diagnosis{Facts: f}
+	for i := range f.Partitions {
+		if p := &f.Partitions[i]; p.Unread > 0 {
+			d.behind = append(d.behind, p)
+		}
+	}
+	slices.SortStableFunc(d.behind, func(a, b *Partition) int { return cmp.Compare(b.Unread, a.Unread) })
+	var all []Finding
+	for _, rule := range []func() *Finding{d.unavailable, d.beyondEnd, d.caughtUp, d.restarting, d.noMembers, d.rebalancing,
+		d.unassigned, d.openTransaction, d.quota, d.notFetching, d.stalled, d.pace, d.noOffset, d.unknown} {
+		if cause := rule(); cause != nil {
+			all = append(all, *cause)
+			break
+		}
+	}
+	for _, loss := range []*Finding{d.expired(), d.expiring()} {
+		if loss != nil {
+			all = append(all, *loss)
+		}
+	}
+	if all[0].Cause == CaughtUp && len(all) > 1 {
+		return all[1:]
+	}
+	return all
+}
+
+// diagnosis has the rules. Each returns nil if it does not apply, and may assume that the earlier ones did not.
+type diagnosis struct {
+	Facts
+	behind []*Partition // most unread records first
+}
+
+func where(all []*Partition, match func(*Partition) bool) []*Partition {
+	return slices.DeleteFunc(slices.Clone(all), func(p *Partition) bool { return !match(p) })
+}
+
+func (d *diagnosis) all(match func(*Partition) bool) (out []*Partition) {
+	for i := range d.Partitions {
+		if p := &d.Partitions[i]; match(p) {
+			out = append(out, p)
+		}
+	}
+	return out
+}
+
+func names(all []*Partition) string {
+	var names []string
+	for _, p := range all {
+		names = append(names, p.String())
+	}
+	return health.FirstOf(names, 3)
+}
+
+func unread(all []*Partition) string {
+	var n int64
+	for _, p := range all {
+		n += p.Unread
+	}
+	return term.Plural(n, "record")
+}
+
+// owner returns a member of the partition that matches, or nil.
+func (d *diagnosis) owner(p *Partition, match func(*Member) bool) *Member {
+	for _, i := range p.Owners {
+		if match(&d.Members[i]) {
+			return &d.Members[i]
+		}
+	}
+	return nil
+}
+
+func (m *Member) String() string {
+	return fmt.Sprintf("client %q on %s", m.ClientID, strings.TrimPrefix(m.Host, "/"))
+}
+
+// showRecord returns the command that prints a partition's first unread record.
+func showRecord(p *Partition) string {
+	options := fmt.Sprintf("--partition %d --offset %d --max 1", p.Index, p.Next)
+	if strings.HasPrefix(p.Topic, "-") {
+		return fmt.Sprintf("`chronik-server topic consume %s -- %s`", options, p.Topic)
+	}
+	return fmt.Sprintf("`chronik-server topic consume %s %s`", config.Quote(p.Topic), options)
+}
+
+func (d *diagnosis) unavailable() *Finding {
+	if down := d.all(func(p *Partition) bool { return p.End < 0 }); len(down) > 0 {
+		return found(Unavailable, "the lag is unknown: no answer from %s", names(down)).
+			advise("see whether the partitions have leaders: `chronik-server topic describe %s`", config.Quote(down[0].Topic))
+	}
+	return nil
+}
+
+func (d *diagnosis) beyondEnd() *Finding {
+	beyond := d.all(func(p *Partition) bool { return p.BeyondEnd })
+	if len(beyond) == 0 {
+		return nil
+	}
+	p := beyond[0]
+	return found(BeyondEnd, "the group will skip new records: its offset is beyond the end of %s (%d, but the end is %d)",
+		names(beyond), p.Offset, p.End).
+		advise("stop the consumers, then run %s with the time from which they are to read", remedy.ResetGroup.With(d.Group, p.Topic))
+}
+
+func (d *diagnosis) caughtUp() *Finding {
+	switch {
+	case len(d.behind) > 0:
+		return nil
+	case len(d.Partitions) == 0:
+		return found(Unknown, "unknown: the group has no offsets or subscriptions in topics that you may describe")
+	}
+	return found(CaughtUp, "the group has nothing left to read")
+}
+
+func (d *diagnosis) restarting() *Finding {
+	stuck := where(d.behind, func(p *Partition) bool { return p.Joins >= manyJoins && p.Joins > len(d.Members) })
+	if len(stuck) == 0 {
+		return nil
+	}
+	p := stuck[0]
+	return found(Restarting, "consumers have started %d times in %s without passing offset %d of %s", p.Joins,
+		term.Roughly(p.Stalled), p.Next, names(stuck)).
+		advise("read their logs; a record from that offset on may crash them: %s", showRecord(p))
+}
+
+func (d *diagnosis) noMembers() *Finding {
+	advancing := d.Consumed[d.behind[0].Topic] > 0 && d.behind[0].Stalled == 0 // some consumers commit without joining
+	if len(d.Members) > 0 || advancing {
+		return nil
+	}
+	return found(NoMembers, "the group has no members, and has not read %s", unread(d.behind)).advise("start its consumers")
+}
+
+func (d *diagnosis) rebalancing() *Finding {
+	if !slices.Contains([]string{"PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "NotReady"}, d.State) {
+		return nil
+	}
+	f := found(Rebalancing, "the group is rebalancing (%s)", d.State)
+	if !d.Measured {
+		return f.advise("if that lasts, look for a consumer that exceeds max.poll.interval.ms")
+	}
+	return f.advise("if that lasts, `chronik-server group why %s` shows which member it waits for", config.Quote(d.Group))
+}
+
+func (d *diagnosis) unassigned() *Finding {
+	ownerless := where(d.behind, func(p *Partition) bool { return len(p.Owners) == 0 })
+	if len(d.Members) == 0 || len(ownerless) == 0 {
+		return nil
+	}
+	if subscribed := where(ownerless, func(p *Partition) bool { return p.Subscribed }); len(subscribed) > 0 {
+		return found(Unassigned, "no member is assigned %s, with %s unread", names(subscribed), unread(subscribed)).
+			advise("restart one consumer, so that the group rebalances; some clients do not notice new partitions")
+	}
+	if len(ownerless) < len(d.behind) { // an old topic must not hide why the others are behind
+		d.behind = where(d.behind, func(p *Partition) bool { return len(p.Owners) > 0 })
+		return nil
+	}
+	return found(Unassigned, "no member reads topic %s, in which the group has offsets", ownerless[0].Topic).
+		advise("subscribe to it again, or ignore its lag")
+}
+
+func (d *diagnosis) openTransaction() *Finding {
+	for _, p := range d.behind {
+		t := p.Transaction
+		if t == nil || t.Age < Recent {
+			continue
+		}
+		// The offset before the transaction may be a marker, which consumers need not commit.
+		waits := d.owner(p, func(m *Member) bool { return m.ReadCommitted }) != nil && (p.Next == t.Offset || p.Next == t.Offset-1)
+		if d.Type == "share" { // its isolation level is a config of the group
+			waits = p.Next == t.Offset && p.Stalled >= Recent && d.owner(p, func(m *Member) bool { return m.Silent < silentFor }) != nil
+		}
+		if !waits {
+			continue
+		}
+		name := fmt.Sprintf("of producer %d", t.ProducerID)
+		if t.ID != "" {
+			name = fmt.Sprintf("%q", t.ID)
+		}
+		f := found(OpenTransaction, "transaction %s has been open for %s, and holds up %s at offset %d", name, term.Roughly(t.Age), p, t.Offset)
+		if t.ID == "" {
+			return f.advise("have its producer commit; `chronik-server transaction list` names it to those who may describe it")
+		}
+		return f.advise("have its producer commit, or run %s", remedy.AbortTransaction.Losing("its uncommitted records", t.ID))
+	}
+	return nil
+}
+
+func (d *diagnosis) quota() *Finding {
+	for _, p := range d.behind {
+		if m := d.owner(p, func(m *Member) bool { return m.Throttled }); m != nil {
+			return found(Quota, "a quota throttles %s", m).advise("ask for a higher quota; `chronik-server quota list` shows them")
+		}
+	}
+	return nil
+}
+
+func (d *diagnosis) notFetching() *Finding {
+	for _, p := range d.behind {
+		fetching := d.owner(p, func(m *Member) bool { return m.Silent < silentFor })
+		if len(p.Owners) == 0 || fetching != nil || p.Stalled < silentFor {
+			continue
+		}
+		m, silent := &d.Members[p.Owners[0]], p.Stalled
+		if m.Silent != Never {
+			silent = m.Silent
+		}
+		return found(NotFetching, "%s sends heartbeats, but has not fetched for %s; %s stays at offset %d", m, term.Roughly(silent), p, p.Next).
+			advise("see whether it hangs or has paused the partition, and restart it; %s shows its next record", showRecord(p))
+	}
+	return nil
+}
+
+func (d *diagnosis) stalled() *Finding {
+	// A single offset may be a transaction marker, which consumers need not commit.
+	stuck := where(d.behind, func(p *Partition) bool { return p.Stalled >= stalledFor && p.Offset >= 0 && p.Unread > 1 })
+	if len(stuck) == 0 {
+		return nil
+	}
+	p := stuck[0]
+	return found(Stalled, "%s has stayed at offset %d for %s; the reason is unknown", p, p.Next, term.Roughly(p.Stalled)).
+		advise("see whether its consumer commits, or fails on this record: %s", showRecord(p))
+}
+
+func (d *diagnosis) noOffset() *Finding {
+	missing := where(d.behind, func(p *Partition) bool { return p.Offset < 0 })
+	if len(missing) == 0 {
+		return nil
+	}
+	return found(NoOffset, "the group has no offset in %s, so it is unknown whether it has read %s", names(missing), unread(missing)).
+		advise("see whether its consumers commit; with auto.offset.reset=latest they skip what was there before them")
+}
+
+func (d *diagnosis) unknown() *Finding {
+	switch {
+	case !slices.ContainsFunc(d.behind, func(p *Partition) bool { return p.Age < 0 || p.Age > Recent }):
+		return found(KeepingUp, "the group keeps up: its oldest unread record is under %v old", Recent)
+	case d.Measured:
+		return found(Unknown, "unknown: the group has not been measured for long enough").advise("ask again in a minute")
+	}
+	return found(Unknown, "unknown: the cluster reports neither rates nor fetches").advise("compare the offsets again in a minute")
+}
+
+func (d *diagnosis) expired() *Finding {
+	var total int64
+	for _, n := range d.Expired {
+		total += n
+	}
+	if total == 0 {
+		return nil
+	}
+	return found(Expired, "%s of %s expired before the group read them", term.Plural(total, "record"),
+		health.FirstOf(slices.Sorted(maps.Keys(d.Expired)), 3)).
+		advise("recover them from their source or a backup, if they matter; then run %s", remedy.AcknowledgeExpired.With(d.Group))
+}
+
+func (d *diagnosis) expiring() *Finding {
+	due := d.all(func(p *Partition) bool { return p.Expiring > 0 })
+	if len(due) == 0 {
+		return nil
+	}
+	var total int64
+	for _, p := range due {
+		total += p.Expiring
+	}
+	return found(Expiring, "retention will soon delete %s of %s", term.Plural(total, "unread record"), names(due)).
+		advise("raise the topic's retention.ms or retention.bytes until the group has caught up")
+}

@@ -1,0 +1,45 @@
+package lagcause
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+// TestDiagnose has the cases in which a cause must not be named, and the arithmetic. The causes themselves are tested with
+// real clients, in cmd/internal/e2e/operator.
+func TestDiagnose(t *testing.T) {
+	open := &Transaction{ProducerID: 7, Offset: 100, Age: time.Minute}
+	for name, c := range map[string]struct {
+		change func(*Facts, *Partition)
+		want   string
+	}{
+		"no rates":      {func(*Facts, *Partition) {}, "{unknown "},
+		"fresh records": {func(_ *Facts, p *Partition) { p.Age = time.Second }, "{keeping_up "},
+		"offline":       {func(_ *Facts, p *Partition) { p.End, p.Unread = -1, -1 }, "{unavailable "},
+		"lost, no lag":  {func(f *Facts, p *Partition) { p.Unread, f.Expired = 0, map[string]int64{"t": 3} }, "[{expired 3 records"},
+		"no offset":     {func(_ *Facts, p *Partition) { p.Offset = -1 }, "{no_offset "},
+		"scaling out": {func(f *Facts, p *Partition) { p.Joins, f.Members = 3, make([]Member, 3) },
+			"{unknown "},
+		"read_uncommitted": {func(_ *Facts, p *Partition) { p.Transaction = open }, "{unknown "},
+		"far before a transaction": {func(f *Facts, p *Partition) { p.Transaction, p.Next, f.Members[0].ReadCommitted = open, 50, true },
+			"{unknown "},
+		"hidden transaction": {func(f *Facts, p *Partition) { p.Transaction, f.Members[0].ReadCommitted = open, true },
+			"transaction of producer 7 has been open for 1m0s"},
+		"working off a fetch": {func(f *Facts, _ *Partition) { f.Members[0].Silent = time.Hour }, "{unknown "},
+		"fetches unknown":     {func(_ *Facts, p *Partition) { p.Stalled = time.Hour }, "{stalled "},
+		"catching up": {func(f *Facts, p *Partition) { f.Consumed["t"], p.Produced = 20, 10 },
+			"reads 20 records/s of t, and producers write 10; it catches up in about 1m40s"},
+		"losing": {func(f *Facts, p *Partition) { f.Consumed["t"], p.Produced, p.Retention = 5, 10, time.Hour },
+			"retention.ms deletes unread records in about 1h58m"},
+		"even": {func(f *Facts, p *Partition) { f.Consumed["t"], p.Produced = 10, 10 }, "it does not catch up"},
+	} {
+		f := Facts{Group: "g", State: "Stable", Measured: true, Members: []Member{{Assigned: 1}}, Consumed: map[string]float64{},
+			Partitions: []Partition{{Topic: "t", Offset: 100, Next: 100, End: 1100, Unread: 1000, Age: time.Minute, Owners: []int{0}, Produced: -1}}}
+		c.change(&f, &f.Partitions[0])
+		if got := fmt.Sprint(Diagnose(f)); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %s, want %q", name, got, c.want)
+		}
+	}
+}

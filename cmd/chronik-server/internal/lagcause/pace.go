@@ -1,0 +1,114 @@
+package lagcause
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"chronik/cmd/chronik-server/internal/term"
+)
+
+// margin is the share by which two rates must differ to count as different.
+const margin = 0.05
+
+// flow is a group's progress in the topic in which it is furthest behind. Rates are in offsets per second.
+type flow struct {
+	topic              string
+	partitions         []*Partition
+	worst              *Partition
+	lag                int64
+	produced, consumed float64
+}
+
+// flow returns nil if a rate is unknown.
+func (d *diagnosis) flow() *flow {
+	lags := map[string]int64{}
+	var f *flow
+	for _, p := range d.behind {
+		if p.Offset >= 0 {
+			lags[p.Topic] += p.Unread
+		}
+	}
+	for _, p := range d.behind {
+		if p.Offset >= 0 && (f == nil || lags[p.Topic] > f.lag) {
+			f = &flow{topic: p.Topic, worst: p, lag: lags[p.Topic], consumed: d.Consumed[p.Topic]}
+		}
+	}
+	if f == nil || f.consumed <= 0 { // the period may be shorter than the commit interval
+		return nil
+	}
+	f.partitions = d.all(func(p *Partition) bool { return p.Topic == f.topic && p.Offset >= 0 })
+	for _, p := range f.partitions {
+		if p.Produced < 0 {
+			return nil
+		}
+		f.produced += p.Produced
+	}
+	return f
+}
+
+// pace judges a group that is making progress.
+func (d *diagnosis) pace() *Finding {
+	f := d.flow()
+	if f == nil {
+		return nil
+	}
+	rates := fmt.Sprintf("reads %s records/s of %s, and producers write %s", rate(f.consumed), f.topic, rate(f.produced))
+	backlog := seconds(float64(f.lag) / f.consumed)
+	switch {
+	case backlog <= Recent && slices.ContainsFunc(d.behind, func(p *Partition) bool { return p.Offset < 0 }):
+		return nil
+	case backlog <= Recent:
+		return found(KeepingUp, "the group keeps up: it %s", rates)
+	case f.consumed > f.produced*(1+margin):
+		return found(CatchingUp, "the group %s; it catches up in about %s", rates, term.Roughly(seconds(float64(f.lag)/(f.consumed-f.produced))))
+	}
+	rates += f.outlook()
+	idle := slices.DeleteFunc(slices.Clone(d.Members), func(m Member) bool { return m.Assigned > 0 })
+	switch {
+	case d.Type == "share": // its members share partitions
+	case f.hot():
+		return found(HotPartition, "%s is hot, with %.0f%% of the topic's new records: the group %s", f.worst, 100*f.worst.Produced/f.produced, rates).
+			advise("spread the producers' keys, or speed up its consumer; more members do not help")
+	case len(idle) > 0:
+		return found(IdleMembers, "the group has more members than partitions, so %d of %d have none: it %s", len(idle), len(d.Members), rates).
+			advise("add partitions, or speed up the consumers; more members do not help")
+	case !slices.ContainsFunc(d.Members, func(m Member) bool { return m.Assigned > 1 }):
+		return found(Slow, "the group is too slow: it %s", rates).advise("speed up the consumers, or add partitions and members")
+	}
+	return found(Slow, "the group is too slow: it %s", rates).advise("add members, or speed up the consumers")
+}
+
+// hot reports whether one partition has most of the lag, and three times the traffic of an average other one.
+func (f *flow) hot() bool {
+	others := float64(len(f.partitions) - 1)
+	return others > 0 && 5*f.worst.Unread >= 4*f.lag && f.worst.Produced*others > 3*(f.produced-f.worst.Produced)
+}
+
+// outlook says when retention.ms reaches a group that does not catch up. Its oldest unread record ages by the share
+// of new records that it does not manage.
+func (f *flow) outlook() string {
+	p := f.worst
+	if f.consumed >= f.produced*(1-margin) || p.Retention <= 0 || p.Produced <= 0 {
+		return "; it does not catch up"
+	}
+	age := p.Age
+	if age < 0 {
+		age = seconds(float64(p.Unread) / p.Produced)
+	}
+	left := seconds(max(p.Retention-age, 0).Seconds() / (1 - f.consumed/f.produced))
+	return "; retention.ms deletes unread records in about " + term.Roughly(left)
+}
+
+// seconds converts a number of seconds, up to a century.
+func seconds(s float64) time.Duration {
+	return time.Duration(min(s, 100*365*24*3600) * float64(time.Second))
+}
+
+func rate(perSecond float64) string {
+	if perSecond >= 10 {
+		return strconv.FormatFloat(perSecond, 'f', 0, 64)
+	}
+	return strconv.FormatFloat(perSecond, 'g', 2, 64)
+}

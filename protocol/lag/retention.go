@@ -1,0 +1,28 @@
+package lag
+
+// Retention says which offsets of a partition retention has deleted, and which it will delete soon. The zero value has none.
+type Retention struct {
+	// Retention has deleted the offsets [From, To), the last of them at AtMs. Offsets that were trimmed or compacted away
+	// are outside this range, and so are transaction markers at the end of the log.
+	From int64 `json:"from,omitempty"`
+	To   int64 `json:"to,omitempty"`
+	AtMs int64 `json:"at_ms,omitempty"`
+	// Offsets below DueTo are in the last fifth of retention.ms or retention.bytes.
+	DueTo int64 `json:"due_to,omitempty"`
+}
+
+// Expired returns how many offsets from a group's own onward retention has deleted.
+func (r Retention) Expired(committed int64) int64 {
+	if committed < 0 {
+		return 0
+	}
+	return max(r.To-max(r.From, committed), 0)
+}
+
+// Expiring returns how many offsets from a group's own onward retention will delete soon. start is the log start offset.
+func (r Retention) Expiring(committed, start int64) int64 {
+	if committed < 0 {
+		return 0
+	}
+	return max(r.DueTo-max(start, committed), 0)
+}
