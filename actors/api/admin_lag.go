@@ -21,7 +21,7 @@ const factsTimeout = 2 * time.Second
 
 func lagFacts(c *Call, r *admincall.LagFactsRequest, reply respond[admincall.NodeLagFacts]) {
 	filter := &visibility{call: c}
-	out := &admincall.NodeLagFacts{Expired: expiredCounts(c, r.Groups, filter)}
+	out := &admincall.NodeLagFacts{Counts: c.Image().AtLeast(cluster.Level8), Expired: expiredCounts(c, r.Groups, filter)}
 	done := gather(2, func() { reply(out, filter.stale) })
 	describePartitions(c, r.Partitions, filter, out, done)
 	if r.Explain == nil || !filter.allows(describeGroup, *r.Explain) {

@@ -28,6 +28,8 @@ type LagClient struct {
 
 // NodeLagFacts answers LagFactsRequest.
 type NodeLagFacts struct {
+	// Counts is false below feature level 8, where it is unknown which records have expired.
+	Counts     bool             `json:"counts,omitempty"`
 	Expired    []ExpiredCount   `json:"expired,omitempty"`
 	Partitions []PartitionFacts `json:"partitions,omitempty"` // those that the node leads
 	// Fetchers omits the clients about which the node cannot tell.

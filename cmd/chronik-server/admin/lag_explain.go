@@ -15,6 +15,7 @@ import (
 
 	"chronik/actors/api/admincall"
 	"chronik/actors/message"
+	"chronik/actors/node/health/remedy"
 	"chronik/cmd/chronik-server/internal/lagcause"
 	"chronik/protocol/acl"
 	"chronik/protocol/extension"
@@ -43,6 +44,7 @@ type Explanation struct {
 type nodeLagFacts struct {
 	err        error // nil if all nodes have answered
 	measured   bool  // some node has
+	counts     bool  // the cluster counts expired records
 	partitions map[TopicPartition]admincall.PartitionFacts
 	expired    map[string]map[string]admincall.ExpiredCount // by group and topic
 	fetchers   map[admincall.LagClient][]admincall.Fetcher
@@ -67,7 +69,8 @@ func (svc *GroupService) lagFacts(ctx context.Context, req admincall.LagFactsReq
 			all.Expired = append(all.Expired, facts.Expired...)
 			all.Partitions = append(all.Partitions, facts.Partitions...)
 			all.Fetchers = append(all.Fetchers, facts.Fetchers...)
-			all.Progress, all.Consumed, all.History = facts.Progress, facts.Consumed, facts.History
+			all.Counts, all.Progress = facts.Counts, facts.Progress
+			all.Consumed, all.History = facts.Consumed, facts.History
 		}
 		if node == coordinator {
 			out.coordinator = all
@@ -76,6 +79,7 @@ func (svc *GroupService) lagFacts(ctx context.Context, req admincall.LagFactsReq
 	})
 	out.err, out.nodes, out.measured = err, len(answers), len(answers) > 0
 	for _, a := range answers {
+		out.counts = out.counts || a.Counts
 		for _, p := range a.Partitions {
 			out.partitions[TopicPartition{p.Topic, p.Partition}] = p
 		}
@@ -132,7 +136,7 @@ func (f *nodeLagFacts) expiredOf(group string, deleted map[TopicPartition]int64)
 			byTopic[topic], total = c.Records, total+c.Records
 		}
 	}
-	known := f.measured
+	known := f.counts
 	for p, offset := range deleted {
 		facts, answered := f.partitions[p]
 		known = known && answered
@@ -324,6 +328,9 @@ func (svc *GroupService) AcknowledgeExpired(ctx context.Context, name string) (m
 	deleted := d.deletedOffsets()
 	nodes := svc.lagFacts(ctx, admincall.LagFactsRequest{Groups: []string{name}, Partitions: partitionsByTopic(deleted)}, d.Coordinator)
 	counts, total := nodes.expiredOf(name, deleted)
+	if nodes.measured && !nodes.counts {
+		return nil, fail(kerr.UnsupportedVersion, "expired records are counted from feature level 8 on; run %s", remedy.Upgrade.With())
+	}
 	if total < 0 {
 		return nil, fmt.Errorf("cannot count the expired records of group %q: %w", name, cmp.Or(nodes.err, errors.New("a partition has no leader")))
 	}

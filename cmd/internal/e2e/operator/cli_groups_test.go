@@ -156,6 +156,9 @@ func cliGroupTypes(c e2e.CommandLine) {
 		}) {
 			c.Errorf("no %s group in %+v", kind, all)
 		}
+		if out := c.Run("group why " + kind); !strings.Contains(out, "\nwhy: ") {
+			c.Errorf("why: %s", out)
+		}
 		c.Fails(1, "has members", "group reset --topic work --to-start --yes "+kind)
 		c.Fails(1, "has members", "group delete --yes "+kind)
 		leave()
