@@ -66,7 +66,7 @@ func (c *Call) fetchGroup(im *cluster.Image, req *kmsg.OffsetFetchRequest, g kms
 			case len(im.ByFormerName[t.Topic]) > 0:
 				mayBeUndeleted = true
 			}
-			beyond := func(p int32) bool { return p >= 0 && topic.Partition(p) == nil }
+			beyond := func(p int32) bool { return p >= 0 && topic != nil && topic.Partition(p) == nil }
 			mayBeAdded = mayBeAdded || (im.AtLeast(cluster.Level8) && slices.ContainsFunc(t.Partitions, beyond))
 			topics = append(topics, t)
 		}

@@ -9,11 +9,13 @@ import (
 	"sync"
 	"time"
 
+	"chronik/actors/access/gate"
 	"chronik/actors/api/admincall"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/loglimit"
 	"chronik/actors/node/recent"
+	"chronik/protocol/acl"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/extension"
@@ -186,5 +188,14 @@ func produceProblems(c *Call, r *admincall.ProblemsRequest, reply respond[adminc
 		reply(nil, extension.Errorf(kerror.UnknownTopicOrPartition, "topic %.255q does not exist", r.Topic))
 		return
 	}
-	reply(c.Client.Shared.problems.of(topic.ID, im, c.Now().UnixMilli()), nil)
+	out := c.Client.Shared.problems.of(topic.ID, im, c.Now().UnixMilli())
+	filter := visibility{call: c}
+	if !filter.allows(gate.On(acl.Topic, acl.Read), topic.Name) {
+		for i := range out.Problems {
+			if p := &out.Problems[i]; p.Principal != c.Client.Principal {
+				p.Principal, p.Host = "", ""
+			}
+		}
+	}
+	reply(out, filter.stale)
 }

@@ -65,12 +65,12 @@ func (s *offsetStore) commitRecords(req *kmsg.OffsetCommitRequest) []record {
 	}
 	records := make([]record, 0, partitionCount(req))
 	for _, t := range req.Topics {
-		stored, known := l.topics.StoredAs(t.TopicID), s.knownIn(&l, t.Topic)
+		stored, known := l.topics.StoredAs(t.TopicID), s.accountedIn(&l, t.Topic)
 		for _, p := range t.Partitions {
 			if l.metadataTooLarge(p.Metadata) {
 				continue
 			}
-			v := committed{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, CommittedAt: now, ExpireAt: expireAt, TopicID: stored, Known: known}
+			v := committed{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, CommittedAt: now, ExpireAt: expireAt, TopicID: stored, Accounted: known}
 			if p.Metadata != nil {
 				v.Metadata = *p.Metadata
 			}

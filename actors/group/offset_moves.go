@@ -65,7 +65,7 @@ func (s *offsetStore) moves(l *limits) (records []record) {
 func (g *machine) followTopics() {
 	l := g.limits()
 	g.storeMoves(&l)
-	g.storeStarts(&l)
+	g.storeInitialOffsets(&l)
 }
 
 // storeMoves queues the moves of offsets, unless that was done for the present metadata.

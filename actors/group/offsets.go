@@ -11,13 +11,13 @@ import (
 // also makes the records that change them; whether a client may do that is not its concern.
 type offsetStore struct {
 	*groupIO
-	table     offsetTable
-	pending   pendingOffsets
-	size      int64 // estimated memory of table
-	newest    int64 // the latest commit time
-	followed  int64 // the metadata version of the last followTopics
-	started   int64 // that of the last storeStarts
-	reporting bool  // changes go into the outbox, for the lag monitor; not while the log is replayed
+	table       offsetTable
+	pending     pendingOffsets
+	size        int64 // estimated memory of table
+	newest      int64 // the latest commit time
+	followed    int64 // the metadata version of the last followTopics
+	initialized int64 // that of the last storeInitialOffsets
+	reporting   bool  // changes go into the outbox, for the lag monitor; not while the log is replayed
 }
 
 func (s *offsetStore) empty() bool { return len(s.table) == 0 && len(s.pending) == 0 }

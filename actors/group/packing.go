@@ -161,7 +161,7 @@ func (t offsetTable) pack() packedOffsets {
 			c := t[topic][partition]
 			fields := int64(ownFields)
 			switch {
-			case c.Copied == last.Copied && c.ExpireAt == last.ExpireAt && c.Known == last.Known && c.TopicID == last.TopicID &&
+			case c.Copied == last.Copied && c.ExpireAt == last.ExpireAt && c.Accounted == last.Accounted && c.TopicID == last.TopicID &&
 				c.Metadata == last.Metadata:
 				fields = sameFields
 			case c.Copied:
@@ -170,7 +170,7 @@ func (t offsetTable) pack() packedOffsets {
 			p.Ints(int64(partition-lastPartition), c.Offset-last.Offset, int64(c.LeaderEpoch-last.LeaderEpoch),
 				c.CommittedAt-last.CommittedAt, fields)
 			if fields != sameFields {
-				p.Ints(c.ExpireAt, int64(c.Known))
+				p.Ints(c.ExpireAt, int64(c.Accounted))
 				p.Text(string(c.TopicID[:]))
 				p.Text(c.Metadata)
 			}
@@ -207,7 +207,7 @@ func (p packedPartitions) all() iter.Seq2[int32, committed] {
 			if fields != sameFields {
 				c.Copied = fields == copiedFields
 				c.ExpireAt = u.Int()
-				c.Known = int32(u.Int())
+				c.Accounted = int32(u.Int())
 				copy(c.TopicID[:], u.Text())
 				c.Metadata = u.Text()
 			}

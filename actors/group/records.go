@@ -32,7 +32,7 @@ const noExpiry = -1
 type committed struct {
 	Offset      int64
 	LeaderEpoch int32
-	Known       int32 // the group has accounted for the added partitions below it; see added_partitions.go
+	Accounted   int32 // the group has accounted for the added partitions below it; see added_partitions.go
 	Copied      bool  // by a cluster link
 	Metadata    string
 	CommittedAt int64
@@ -69,8 +69,8 @@ func offsetKey(group, topic string, partition int32) []byte {
 func offsetRecord(group, topic string, partition int32, c committed) record {
 	v := kmsg.NewOffsetCommitValue()
 	v.Version = offsetValueVersion
-	if c.Known > 0 {
-		v.UnknownTags.Set(knownTag, encodeKnown(c))
+	if c.Accounted > 0 {
+		v.UnknownTags.Set(accountedTag, encodeAccounted(c))
 	} else if c.ExpireAt != noExpiry {
 		v.Version = offsetValueVersionExpires
 	}
@@ -187,12 +187,12 @@ func decodeOffset(key, value []byte) (fact, error) {
 		switch tag {
 		case copiedTag:
 			f.Offset.Copied = true
-		case knownTag:
-			valid = f.Offset.decodeKnown(value)
+		case accountedTag:
+			valid = f.Offset.decodeAccounted(value)
 		}
 	})
 	if !valid {
-		return fact{}, fmt.Errorf("offset value: invalid tagged field %#x", knownTag)
+		return fact{}, fmt.Errorf("offset value: invalid tagged field %#x", accountedTag)
 	}
 	if v.Version >= 3 {
 		f.Offset.LeaderEpoch = v.LeaderEpoch

@@ -134,7 +134,7 @@ func (s *shard) housekeep() {
 	s.forgetMentioned()
 	s.countMentions()
 	s.makeRoom(s.log.Box.Context())
-	s.startIdle(s.log.Box.Context())
+	s.wakeGroupsOfGrownTopics(s.log.Box.Context())
 }
 
 func (s *shard) now() time.Time { return s.log.Now() }

@@ -3,10 +3,8 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,32 +12,6 @@ import (
 	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 )
-
-// spread produces n records to each of a topic's first partitions.
-func (s linkSide) spread(topic string, partitions int32, n int) {
-	s.Helper()
-	var records []*kgo.Record
-	for p := range partitions {
-		for range n {
-			records = append(records, &kgo.Record{Topic: topic, Partition: p})
-		}
-	}
-	s.must(s.client(kgo.RecordPartitioner(kgo.ManualPartitioner())).ProduceSync(s.Context(), records...).FirstErr())
-}
-
-// receive polls until a client has received n records.
-func (s linkSide) receive(who string, cl *kgo.Client, n int) {
-	s.Helper()
-	ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
-	defer cancel()
-	got := 0
-	for got < n && ctx.Err() == nil {
-		got += cl.PollFetches(ctx).NumRecords()
-	}
-	if got != n {
-		s.Errorf("%s received %d records, want %d", who, got, n)
-	}
-}
 
 func TestGroupsReadAddedPartitionsFromTheStart(t *testing.T) {
 	suite.Require(t, suite.Integration)
@@ -58,7 +30,7 @@ func TestGroupsReadAddedPartitionsFromTheStart(t *testing.T) {
 	s.await("group describe queue", "t 0 5 5")
 	sharer.Close()
 
-	s.ok("topic add-partitions t 3", "groups with offsets in the topic read the new partitions from their start")
+	s.warnings("topic add-partitions t 3", "groups with offsets in the topic read the new partitions from their start")
 	s.spread("t", 4, 30)
 	live.ForceMetadataRefresh()
 	s.receive("the live group", live, 120)

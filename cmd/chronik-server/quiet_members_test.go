@@ -89,4 +89,13 @@ func TestDescribeShowsProduceProblems(t *testing.T) {
 		t.Errorf("a client id reaches the terminal: %q", out)
 	}
 	s.ok("topic describe other -o json"+asRoot, `"problems": []`)
+
+	s.feedRecord()
+	s.ok("topic alter pay.orders --config max.message.bytes=1" + asRoot)
+	s.fails("topic produce pay.orders"+asRoot, "exceeds max.message.bytes")
+	if out := s.expect(true, "topic describe pay.orders"+asTeam, "MESSAGE_TOO_LARGE"); strings.Contains(out, "User:root") {
+		t.Errorf("a user without Read sees other users: %s", out)
+	}
+	s.ok("acl add --principal User:team --operation read --topic pay.orders" + asRoot)
+	s.ok("topic describe pay.orders"+asTeam, "User:root")
 }

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -106,6 +108,32 @@ func TestResetSources(t *testing.T) {
 		t.Errorf("undoable: %v, %q", huge.Undoable, huge.NoUndo)
 	}
 	s.fails("group reset g --undo --yes", "no reset to undo")
+}
+
+// spread produces n records to each of a topic's first partitions.
+func (s linkSide) spread(topic string, partitions int32, n int) {
+	s.Helper()
+	var records []*kgo.Record
+	for p := range partitions {
+		for range n {
+			records = append(records, &kgo.Record{Topic: topic, Partition: p})
+		}
+	}
+	s.must(s.client(kgo.RecordPartitioner(kgo.ManualPartitioner())).ProduceSync(s.Context(), records...).FirstErr())
+}
+
+// receive polls until a client has received n records.
+func (s linkSide) receive(who string, cl *kgo.Client, n int) {
+	s.Helper()
+	ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
+	defer cancel()
+	got := 0
+	for got < n && ctx.Err() == nil {
+		got += cl.PollFetches(ctx).NumRecords()
+	}
+	if got != n {
+		s.Errorf("%s received %d records, want %d", who, got, n)
+	}
 }
 
 func TestResetMovesPartitionsWithoutOffsets(t *testing.T) {

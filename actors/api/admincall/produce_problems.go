@@ -6,7 +6,8 @@ import (
 )
 
 // ProduceProblems returns a topic's records that one node has refused in the last day, or that were older than the topic's
-// retention on arrival. No reason quotes a record's content, so Describe suffices.
+// retention on arrival. No reason quotes a record's content, so Describe suffices. Without Read, the principals and
+// hosts of other users are empty.
 var ProduceProblems = &extension.Call[ProblemsRequest, Problems]{Name: "produce-problems",
 	Via: extension.Shared, Limit: small, Needs: []extension.Need[ProblemsRequest]{
 		{Operation: acl.Describe, Resource: acl.Topic, Name: func(r *ProblemsRequest) string { return r.Topic }}}}

@@ -18,7 +18,6 @@ var handMade = map[string]string{
 	"actors/connection/timers.go":          hotPath,
 	"actors/peerlink/conn.go":              "another actor cancels the timer of a lent frame",
 	"actors/walwriter/zerofill.go":         hotPath,
-	"actors/replica/membership.go":         perReplica,
 	"actors/replica/mirror_recovery.go":    perReplica,
 	"actors/group/actor.go":                "each group has one timer for all its deadlines, and no Box",
 	"actors/broker/broker.go":              "the node's tick allocates nothing for a timer",

@@ -313,15 +313,14 @@ func addPartitions(r *command.Run) error {
 	}
 	if growth.Warning != "" {
 		r.Note("warning: %s", growth.Warning)
+	} else {
+		r.Note("groups with offsets in the topic read the new partitions from their start")
 	}
 	return r.Show(struct {
 		Name string `json:"name"`
 		admin.Growth
 	}{name, growth}, func(s *term.Sheet) {
 		s.Line("topic %s now has %s", name, term.Plural(growth.PartitionCount, "partition"))
-		if growth.ReadFromStart {
-			s.Line("groups with offsets in the topic read the new partitions from their start")
-		}
 	})
 }
 

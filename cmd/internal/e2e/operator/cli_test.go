@@ -104,7 +104,9 @@ func cliTopics(c e2e.CommandLine) {
 		c.Fails(1, `topic "absent" does not exist`, "topic "+command+" absent")
 	}
 	c.Warns("shorter retention", "topic alter orders --config retention.ms=1d --delete-config cleanup.policy")
-	c.Prints("topic orders now has 3 partitions\n", "topic add-partitions orders 1")
+	if got := c.Warns("new partition", "topic add-partitions orders 1"); got != "topic orders now has 3 partitions\n" {
+		c.Errorf("add-partitions printed %q", got)
+	}
 	c.Pipe("a\nb\nc\nd\n", "topic produce orders --partition 2")
 
 	c.Fails(1, "offset 5 is beyond the end", "topic trim orders --partition 2 --before-offset 5 --yes")
