@@ -37,9 +37,10 @@ func lagFacts(c *Call, r *admincall.LagFactsRequest, reply respond[admincall.Nod
 			return
 		}
 		out.Progress = slices.DeleteFunc(m.Partitions, func(p message.PartitionProgress) bool { return !visible(p.Topic) })
-		out.Consumed = m.Consumed
+		out.Consumed, out.CommitIntervalMs = m.Consumed, m.CommitInterval.Milliseconds()
 		maps.DeleteFunc(out.Consumed, func(topic string, _ float64) bool { return !visible(topic) })
-		if slices.ContainsFunc(m.Topics, func(topic string) bool { return !visible(topic) }) {
+		out.AllVisible = !slices.ContainsFunc(m.Topics, func(topic string) bool { return !visible(topic) })
+		if !out.AllVisible {
 			return
 		}
 		for _, s := range m.Samples {
@@ -89,7 +90,7 @@ func describePartitions(c *Call, wanted map[string][]int32, filter *visibility, 
 				if !ok || m.Reason != kerror.None {
 					return
 				}
-				facts.Retention = m.Retention
+				facts.Retention, facts.LogStart = m.Retention, int64(m.LogStart)
 				for _, p := range m.Producers {
 					if int64(p.CurrentTxnStart) == txn.Offset {
 						facts.Transaction = &admincall.OpenTransaction{ProducerID: int64(p.ID), Offset: txn.Offset,
@@ -109,11 +110,40 @@ func acknowledgeExpired(c *Call, r *admincall.AcknowledgeRequest, reply respond[
 			reply(nil, err)
 			return
 		}
-		c.propose(message.CmdCountUnread, change, false, commandPatience, &struct{}{}, func(code kerror.Code, text string) {
-			c.Tell(c.Client.Node.LagMonitor.Load(), &message.ExpiredAcknowledged{})
-			reply(&extension.None{}, extension.ErrorFor(code, text))
+		limitToLogStarts(c, im, change.Ranges, func(err *extension.Error) {
+			if err != nil {
+				reply(nil, err)
+				return
+			}
+			c.propose(message.CmdUpdateExpired, change, false, commandPatience, &struct{}{}, func(code kerror.Code, text string) {
+				c.Tell(c.Client.Node.LagMonitor.Load(), &message.ExpiredAcknowledged{})
+				reply(&extension.None{}, extension.ErrorFor(code, text))
+			})
 		})
 	})
+}
+
+// limitToLogStarts shortens ranges to the offsets that are already deleted, so that no later loss can be acknowledged.
+func limitToLogStarts(c *Call, im *cluster.Image, ranges []cluster.UnreadRange, done func(*extension.Error)) {
+	var failed *extension.Error
+	arrived := gather(len(ranges), func() { done(failed) })
+	for i := range ranges {
+		r := &ranges[i]
+		if r.To <= 0 {
+			arrived()
+			continue
+		}
+		t := im.Stored(r.StoredAs)
+		describe := func(to message.ReplyTo) any { return &message.DescribeReplica{ReplyTo: to} }
+		askWithin(c, factsTimeout, c.View().Replica(t.Partition(r.Partition).Group), describe, func(m *message.DescribeReplicaReply, ok bool) {
+			defer arrived()
+			if ok && m.Reason == kerror.None {
+				r.To = min(r.To, int64(m.LogStart))
+			} else {
+				failed = extension.Errorf(kerror.NotLeaderOrFollower, "the log start of %s-%d is unknown on this node; try again", t.Name, r.Partition)
+			}
+		})
+	}
 }
 
 func resolveAcknowledgement(c *Call, im *cluster.Image, r *admincall.AcknowledgeRequest) (*cluster.UnreadChange, *extension.Error) {

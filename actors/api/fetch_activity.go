@@ -1,6 +1,7 @@
 package api
 
 import (
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -88,22 +89,22 @@ func (all *fetchActivities) of(id string) (found []*fetchActivity) {
 	return found
 }
 
-// describe sums up the connections of clients. It omits a client that has a connection that is not visible. It also omits
-// one whose id has fetched only from other hosts, since a client may reach each node from another address.
+// describe sums up the visible connections of clients; a hidden one is like an absent one. It omits a client whose id has
+// fetched only from other hosts, since a client may reach each node from another address.
 func (all *fetchActivities) describe(clients []admincall.LagClient, now time.Duration,
 	visible func(*cluster.Topic) bool) (out []admincall.Fetcher) {
 	seen := map[string]bool{} // by id: whether any host has fetched
-	found, omitted := map[admincall.LagClient]admincall.Fetcher{}, map[admincall.LagClient]bool{}
+	found := map[admincall.LagClient]admincall.Fetcher{}
 	for _, client := range clients {
 		if _, done := seen[client.ID]; done {
 			continue
 		}
-		connections := all.of(client.ID)
+		connections := slices.DeleteFunc(all.of(client.ID), func(a *fetchActivity) bool {
+			t := a.topic.Load()
+			return t == nil || !visible(t)
+		})
 		seen[client.ID] = len(connections) > 0
 		for _, a := range connections {
-			if t := a.topic.Load(); t != nil && !visible(t) {
-				omitted[a.client] = true
-			}
 			f, known := found[a.client]
 			if idle := max(now-time.Duration(a.at.Load()), 0).Milliseconds(); !known || idle < f.IdleMs {
 				f.LagClient, f.IdleMs = a.client, idle
@@ -114,15 +115,16 @@ func (all *fetchActivities) describe(clients []admincall.LagClient, now time.Dur
 			found[a.client] = f
 		}
 	}
+	answered := map[admincall.LagClient]bool{} // a client may be named twice
 	for _, client := range clients {
 		switch f, known := found[client]; {
-		case omitted[client]:
+		case answered[client]:
 		case known:
 			out = append(out, f)
 		case !seen[client.ID]:
 			out = append(out, admincall.Fetcher{LagClient: client, IdleMs: -1})
 		}
-		omitted[client] = true // it may be named twice
+		answered[client] = true
 	}
 	return out
 }

@@ -27,6 +27,9 @@ type UnreadCount struct {
 	At       kafka.Timestamp `json:"At"`                // of the last loss
 	// CountedTo has, by partition, the offset below which nothing is counted again.
 	CountedTo map[int32]int64 `json:"CountedTo,omitempty"`
+	// Established is set once the group has read the topic for so long that its stop is worth an alarm.
+	Established    bool            `json:"Established,omitempty"`
+	AcknowledgedAt kafka.Timestamp `json:"AcknowledgedAt,omitempty"`
 }
 
 // Shown returns Records, or 0 if the count has aged out.
@@ -54,6 +57,8 @@ type UnreadRange struct {
 	Partition int32         `json:"Partition"`
 	From      int64         `json:"From"`
 	To        int64         `json:"To"`
+	// Established sets UnreadCount.Established. Such a range is empty.
+	Established bool `json:"Established,omitempty"`
 }
 
 // ExpiredUnread is ordered by group and topic. It is immutable.
@@ -72,10 +77,12 @@ func (all ExpiredUnread) find(group string, topic kafka.TopicID) (int, bool) {
 	})
 }
 
-// Covers reports whether a range has been counted or acknowledged.
-func (all ExpiredUnread) Covers(r UnreadRange) bool {
-	i, found := all.find(r.Group, r.StoredAs)
-	return found && all[i].CountedTo[r.Partition] >= r.To
+// Get returns the count of a group in a topic, or a zero one.
+func (all ExpiredUnread) Get(group string, topic kafka.TopicID) UnreadCount {
+	if i, found := all.find(group, topic); found {
+		return all[i]
+	}
+	return UnreadCount{}
 }
 
 // With applies a change. No offset is counted twice, so a change may be repeated.
@@ -91,7 +98,9 @@ func (all ExpiredUnread) With(change UnreadChange) ExpiredUnread {
 		counted := c.CountedTo[r.Partition]
 		switch added := r.To - max(r.From, counted); {
 		case change.Acknowledge:
-			c.Records = 0
+			c.Records, c.AcknowledgedAt = 0, change.At
+		case r.Established:
+			c.Established = true
 		case added > 0:
 			c.Records, c.At = c.Shown(change.At)+added, change.At
 		}
@@ -119,7 +128,7 @@ func (all ExpiredUnread) bounded(now kafka.Timestamp) ExpiredUnread {
 	}
 	order := slices.Clone(all)
 	slices.SortStableFunc(order, func(a, b UnreadCount) int {
-		return cmp.Or(cmp.Compare(min(a.Shown(now), 1), min(b.Shown(now), 1)), cmp.Compare(a.At, b.At))
+		return cmp.Or(cmp.Compare(min(a.Shown(now), 1), min(b.Shown(now), 1)), cmp.Compare(max(a.At, a.AcknowledgedAt), max(b.At, b.AcknowledgedAt)))
 	})
 	keep := slices.Repeat([]bool{true}, len(all))
 	for ; excess > 0; order = order[1:] {

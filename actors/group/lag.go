@@ -43,11 +43,10 @@ type lagMonitor struct {
 	published atomic.Pointer[lagReport] // read by /metrics
 
 	// See lag_watch.go and lag_faults.go.
-	memberless int                // watched groups without members
-	found      map[faultKey]int64 // by the last measurement
-	uncounted  []cluster.UnreadRange
-	storing    ask.Handle
-	faults     atomic.Pointer[faultReport] // read by /metrics
+	memberless    int                          // watched groups without members
+	pendingRanges map[cluster.UnreadRange]bool // not stored in the metadata yet
+	storing       ask.Handle
+	faults        atomic.Pointer[faultReport] // read by /metrics
 }
 
 // lagTarget is the partition that an offset was committed for. stored is its topic's StoredAs, or zero if that is unknown:
@@ -63,15 +62,17 @@ type topicPartition struct {
 }
 
 type lagGroup struct {
-	id        string
-	members   int
-	idleSince int64
-	offsets   map[*lagPartition]int64
-	packed    packedOffsets // instead of offsets, while the group is idle
-	trend     *lagTrend     // nil without a console
-	watch     *lagWatch     // nil unless the group has been used lately
-	gone      atomic.Bool
-	share     bool // its offsets are start offsets, and are known only while it is watched
+	id          string
+	members     int
+	idleSince   int64
+	offsets     map[*lagPartition]int64
+	packed      packedOffsets      // instead of offsets, while the group is idle
+	trend       *lagTrend          // nil without a console
+	watch       *lagWatch          // nil unless the group has been used lately
+	faults      map[faultKey]int64 // found by the last measurement
+	establishAt time.Duration      // monotonic; 0 until a measurement finds the group in use
+	gone        atomic.Bool
+	share       bool // its offsets are start offsets, and are known only while it is watched
 }
 
 // lagPartition is a partition for which at least one group has an offset, or should have one.
@@ -85,12 +86,14 @@ type lagPartition struct {
 	start, end kafka.Offset
 	high       kafka.Offset // the end, including records that are not due
 	retention  lag.Retention
+	earlier    lag.Retention // as of the measurement before
+	produced   rateMeter
 	history    lagHistory
 }
 
 func newLagMonitor(node *actors.Node) *lagMonitor {
 	l := &lagMonitor{node: node, groups: map[lagKey]*lagGroup{}, partitions: map[lagTarget]*lagPartition{},
-		box: node.NewBox()}
+		pendingRanges: map[cluster.UnreadRange]bool{}, box: node.NewBox()}
 	l.published.Store(&lagReport{})
 	l.faults.Store(&faultReport{})
 	node.Metrics.RegisterMetricsWriter(l.writeMetrics)
@@ -138,7 +141,7 @@ func (l *lagMonitor) topicInUse(topic string) bool {
 }
 
 func (l *lagMonitor) arm() {
-	if !l.timer.Pending() && len(l.groups)+len(l.uncounted) > 0 {
+	if !l.timer.Pending() && len(l.groups)+len(l.pendingRanges) > 0 {
 		l.timer = l.box.After(lagEvery, func() {
 			l.measure()
 			l.arm()
@@ -169,6 +172,7 @@ func (l *lagMonitor) update(m *offsetsChanged) {
 	g := l.group(m.Key)
 	l.unpack(g)
 	g.members, g.idleSince = m.Members, m.IdleSince
+	var commits []offsetMove
 	for _, c := range m.Changes {
 		at := lagTarget{c.topicPartition, c.stored}
 		p := l.partitions[at]
@@ -181,18 +185,19 @@ func (l *lagMonitor) update(m *offsetsChanged) {
 			continue
 		}
 		if had {
-			l.noteCommit(g, p, old, c.offset)
+			commits = append(commits, offsetMove{p, old, c.offset})
 		} else {
 			p = l.partition(at)
 			p.groups++
 		}
 		g.offsets[p] = c.offset
 	}
-	l.removeIfBare(m.Key)
+	l.noteCommit(g, commits)
+	l.removeIfEmpty(m.Key)
 }
 
-// removeIfBare removes a group about which there is nothing to know.
-func (l *lagMonitor) removeIfBare(key lagKey) {
+// removeIfEmpty removes a group about which there is nothing to know.
+func (l *lagMonitor) removeIfEmpty(key lagKey) {
 	if g := l.groups[key]; len(g.offsets) == 0 && g.packed == "" && g.members == 0 && g.watch == nil && !g.share {
 		l.remove(key)
 	}
@@ -231,6 +236,7 @@ func (l *lagMonitor) measure() {
 			p.missed++
 			if p.log != x.Group { // the topic is new, or was created again
 				p.log, p.history = x.Group, nil
+				p.retention, p.produced = lag.Retention{}, rateMeter{}
 			}
 			l.unasked, p.deleted = append(l.unasked, p), false
 		} else {
@@ -251,8 +257,11 @@ func (l *lagMonitor) askMore() {
 			p.known = err == nil && m.Reason == kerror.None
 			if p.known {
 				p.start, p.end = m.LogStart, m.HighWatermark-m.Waiting // what is not due is no lag
-				p.high, p.retention, p.missed = m.HighWatermark, m.Retention, 0
-				p.history.add(p.end, l.node.Env.Clock.Monotonic())
+				p.high, p.missed = m.HighWatermark, 0
+				p.earlier, p.retention = p.retention, m.Retention
+				now := l.node.Env.Clock.Monotonic()
+				p.history.add(p.end, now)
+				p.produced.add(int64(p.end), now)
 			}
 			l.askMore()
 		}
@@ -271,7 +280,7 @@ func (l *lagMonitor) askMore() {
 	if l.asked == 0 {
 		l.unasked = nil
 		l.publish()
-		l.judge()
+		l.findFaults()
 	}
 }
 

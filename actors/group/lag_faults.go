@@ -17,7 +17,7 @@ import (
 	"chronik/actors/node/metric"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
-	"chronik/wal"
+	"chronik/protocol/lag"
 )
 
 const (
@@ -25,9 +25,13 @@ const (
 	uncommittedFor = 5 * time.Minute
 	// unknownFor is how many measurements in a row a partition may miss, as during an election.
 	unknownFor = 4
-	// maxUncounted bounds the expired ranges that wait for the metadata leader, and maxCountedAtOnce those of one command.
-	maxUncounted     = 20_000
-	maxCountedAtOnce = 1000
+	// A group that is still in use after establishedAfter is no test run. If it stops, it raises alarms for stoppedFor,
+	// which covers the warning for a topic with the default retention.
+	establishedAfter = time.Hour
+	stoppedFor       = 7 * 24 * time.Hour
+	// maxPendingRanges bounds the ranges that wait for the metadata leader, and maxRangesAtOnce those of one command.
+	maxPendingRanges = 20_000
+	maxRangesAtOnce  = 1000
 )
 
 // faultKind is a way in which a group misses records without its lag showing it.
@@ -42,23 +46,23 @@ const (
 	faultUnknown
 )
 
-// faultKinds has a row for each faultKind. problem takes the group, the topic and the metric's value.
+// faultKinds has a row for each faultKind. problem takes the group, the metric's value with its unit, and the topic.
 var faultKinds = [...]struct {
-	condition       health.Kind
-	metric, problem string
+	condition             health.Kind
+	metric, unit, problem string
 }{
-	faultExpired: {health.GroupRecordsExpired, "chronik_group_topic_expired_records",
-		"records of topic %[2]s expired before group %[1]q read them (%[3]d in all)"},
-	faultExpiring: {health.GroupNearRetention, "chronik_group_topic_expiring_records",
-		"retention will soon delete records of topic %[2]s that group %[1]q has not read (%[3]d in all)"},
-	faultUnassigned: {health.GroupUnassigned, "chronik_group_topic_unassigned_partitions",
-		"no member of group %q is assigned some partitions of topic %s that have unread records (%d in all)"},
-	faultUncommitted: {health.GroupUncommitted, "chronik_group_topic_uncommitted_partitions",
-		"group %q has no offset in some partitions of topic %s that have new records (%d in all)"},
-	faultBeyondEnd: {health.GroupBeyondEnd, "chronik_group_topic_beyond_end_partitions",
-		"group %q has offsets beyond the end of topic %s (%d in all), and will skip new records"},
-	faultUnknown: {health.GroupLagUnknown, "chronik_group_topic_unknown_partitions",
-		"the lag of group %q is unknown, because partitions of topic %s do not answer (%d in all)"},
+	faultExpired: {health.GroupRecordsExpired, "chronik_group_topic_expired_records", "record",
+		"group %q: %s of topic %s expired unread"},
+	faultExpiring: {health.GroupNearRetention, "chronik_group_topic_expiring_records", "unread record",
+		"group %q: retention will soon delete %s of topic %s"},
+	faultUnassigned: {health.GroupUnassigned, "chronik_group_topic_unassigned_partitions", "partition",
+		"group %q: unread records but no consumer in %s of topic %s"},
+	faultUncommitted: {health.GroupUncommitted, "chronik_group_topic_uncommitted_partitions", "partition",
+		"group %q: new records but no offset in %s of topic %s"},
+	faultBeyondEnd: {health.GroupBeyondEnd, "chronik_group_topic_beyond_end_partitions", "partition",
+		"group %q: offset beyond the end in %s of topic %s; new records will be skipped"},
+	faultUnknown: {health.GroupLagUnknown, "chronik_group_topic_unknown_partitions", "partition",
+		"group %q: lag unknown; no answer from %s of topic %s"},
 }
 
 type faultKey struct {
@@ -77,122 +81,167 @@ type faultReport struct {
 	omitted int // because of the limit on metric series
 }
 
-// judge finds the faults of the groups that are in use, and the records that have expired unread.
-func (l *lagMonitor) judge() {
+// findFaults ends a measurement: it finds the faults of the groups, and the records that have expired unread.
+func (l *lagMonitor) findFaults() {
 	now, im := l.node.Env.Clock.Monotonic(), l.node.View.Image()
-	l.found = map[faultKey]int64{}
 	for _, g := range l.groups {
-		if g.watch == nil {
-			continue
+		g.faults = nil
+		if w := g.watch; w != nil {
+			l.endMeasurement(g, now)
+			g.faults = l.groupFaults(im, g, now)
+			maps.DeleteFunc(w.jumps, func(p *lagPartition, _ []jump) bool { return p.known || p.deleted })
+		} else if l.hasStopped(im, g) {
+			g.faults = l.groupFaults(im, g, now)
 		}
-		l.endMeasurement(g, now)
-		own := map[faultKey]int64{}
-		for p, offset := range l.positionsOf(g) {
-			t := im.ByGroup[p.log].Topic
-			if p.deleted || t == nil || t.Deletion != nil || t.Mirror.IsCopy() { // the source has a mirror's consumers
-				continue
-			}
-			if g.watch.abandons(p.topic) {
-				continue
-			}
-			l.findExpired(im, g, p, t, offset)
-			if g.watch.inUse(now) {
-				g.watch.judge(p, offset, now, func(k faultKind, n int64) { own[faultKey{k, g.id, p.topic}] += n })
-			}
-		}
-		maps.Copy(l.found, own) // an old and a new shard may both have the group
-		maps.DeleteFunc(g.watch.jumps, func(p *lagPartition, _ jump) bool { return p.known || p.deleted })
 	}
 	l.storeExpired()
 	l.announceFaults()
 }
 
-// judge reports the faults of a group in one partition. offset is from positionsOf.
-func (w *lagWatch) judge(p *lagPartition, offset int64, now time.Duration, report func(faultKind, int64)) {
+// groupFaults returns all faults of a group that is in use. Of a stopped group, it returns only those about retention.
+func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Duration) map[faultKey]int64 {
+	w := g.watch
+	if w == nil {
+		w = &lagWatch{}
+	}
+	inUse, faults := w.inUse(now), map[faultKey]int64{}
+	establish := inUse && g.dueToEstablish(now) && im.AtLeast(cluster.Level8)
+	for p, offset := range l.positionsOf(g) {
+		t := im.ByGroup[p.log].Topic
+		if p.deleted || t == nil || t.Deletion != nil || t.Mirror.IsCopy() { // the source has a mirror's consumers
+			continue
+		}
+		count := im.ExpiredUnread.Get(g.id, t.StoredAs())
+		if w.unsubscribedFrom(p.topic) || (!w.hasMembers && g.acknowledgedSinceUse(count)) {
+			continue
+		}
+		if establish && !count.Established {
+			l.queue(cluster.UnreadRange{Group: g.id, StoredAs: t.StoredAs(), Established: true})
+		}
+		expired := func(r lag.Retention, from, to int64) {
+			from, to = max(from, r.From, count.CountedTo[p.partition]), min(to, r.To)
+			if from < to {
+				l.queue(cluster.UnreadRange{Group: g.id, StoredAs: t.StoredAs(), Partition: p.partition, From: from, To: to})
+			}
+		}
+		if p.known && !g.share { // share-partitions count their own skips
+			for _, j := range w.jumps[p] {
+				expired(l.retentionAt(p, j.at), j.from, j.to)
+			}
+		}
+		if p.known && offset >= 0 && (inUse || l.stoppedIn(g, count)) {
+			expired(p.retention, offset, p.retention.To)
+			if n := p.retention.Expiring(offset, int64(p.start)); n > 0 {
+				faults[faultKey{faultExpiring, g.id, p.topic}] += n
+			}
+		}
+		if inUse {
+			w.partitionFaults(p, offset, now, func(k faultKind) { faults[faultKey{k, g.id, p.topic}]++ })
+		}
+	}
+	return faults
+}
+
+// dueToEstablish is called while a group is in use. It returns true once in each establishedAfter, but not in the first.
+func (g *lagGroup) dueToEstablish(now time.Duration) bool {
+	if now < g.establishAt {
+		return false
+	}
+	due := g.establishAt != 0
+	g.establishAt = now + establishedAfter
+	return due
+}
+
+// acknowledgedSinceUse reports whether `group acknowledge` came after the group's last commit and member.
+func (g *lagGroup) acknowledgedSinceUse(c cluster.UnreadCount) bool {
+	return g.idleSince != inUse && int64(c.AcknowledgedAt) >= g.idleSince
+}
+
+// stoppedIn reports whether a group that is not in use is still expected to read the topic of c. It depends only on
+// durable facts, so every coordinator gives the same answer.
+func (l *lagMonitor) stoppedIn(g *lagGroup, c cluster.UnreadCount) bool {
+	return c.Established && !g.acknowledgedSinceUse(c) && idleTime(g.idleSince, l.node.Expiry().Now) < stoppedFor
+}
+
+// hasStopped is stoppedIn for any topic.
+func (l *lagMonitor) hasStopped(im *cluster.Image, g *lagGroup) bool {
+	return slices.ContainsFunc(im.ExpiredUnread.Of(g.id), func(c cluster.UnreadCount) bool { return l.stoppedIn(g, c) })
+}
+
+// retentionAt returns what retention is known to have deleted by the time of a commit since the last measurement.
+func (l *lagMonitor) retentionAt(p *lagPartition, commit time.Duration) lag.Retention {
+	committedAt := l.node.Expiry().Now.Add(commit - l.node.Env.Clock.Monotonic())
+	if committedAt.UnixMilli() < p.retention.AtMs {
+		return p.earlier
+	}
+	return p.retention
+}
+
+// partitionFaults reports the faults that are counted in partitions. offset is from positionsOf.
+func (w *lagWatch) partitionFaults(p *lagPartition, offset int64, now time.Duration, report func(faultKind)) {
 	if !p.known {
 		if p.missed >= unknownFor {
-			report(faultUnknown, 1)
+			report(faultUnknown)
 		}
 		return
 	}
 	if offset < 0 {
 		return
 	}
-	if n := p.retention.Expiring(offset, int64(p.start)); n > 0 {
-		report(faultExpiring, n)
-	}
 	s, stalled := w.stalls[p]
-	lasting := stalled && s.since < now // the replica that was asked may trail the leader
+	// The replica that was asked may trail the leader, so only an offset of the last measurement is surely beyond the end.
+	lasting := stalled && s.since < now
+	if jumps := w.jumps[p]; len(jumps) > 0 {
+		lasting = jumps[0].from > int64(p.high)
+	}
 	_, uncommitted := w.uncommitted[p]
 	switch unread := p.position(offset) < p.end; {
 	case unread && w.unassigned(p.topicPartition):
-		report(faultUnassigned, 1)
+		report(faultUnassigned)
 	case unread && uncommitted && stalled && now-s.since >= uncommittedFor:
-		report(faultUncommitted, 1)
-	case offset > int64(p.high) && (lasting || w.jumps[p].from > int64(p.high)):
-		report(faultBeyondEnd, 1)
+		report(faultUncommitted)
+	case offset > int64(p.high) && lasting:
+		report(faultBeyondEnd)
 	}
 }
 
-// findExpired queues the offsets that retention has deleted ahead of a group. If the group has moved past them since the
-// last measurement, the time of its commit tells whether it has read them or skipped them.
-func (l *lagMonitor) findExpired(im *cluster.Image, g *lagGroup, p *lagPartition, t *cluster.Topic, offset int64) {
-	w, now := g.watch, l.node.Env.Clock.Monotonic()
-	j, jumped := w.jumps[p]
-	if !p.known || (!jumped && !w.inUse(now)) {
-		return
+func (l *lagMonitor) queue(r cluster.UnreadRange) {
+	if len(l.pendingRanges) < maxPendingRanges {
+		l.pendingRanges[r] = true
 	}
-	if jumped && !g.share { // share-partitions count their own skips
-		committedAt := l.node.Expiry().Now.Add(j.at - now)
-		if committedAt.UnixMilli() >= p.retention.AtMs {
-			offset = min(offset, j.from)
-		}
-	}
-	if p.retention.Expired(offset) == 0 {
-		return
-	}
-	r := cluster.UnreadRange{Group: g.id, StoredAs: t.StoredAs(), Partition: p.partition,
-		From: max(offset, p.retention.From), To: p.retention.To}
-	if w.counted[p.log] >= r.To || im.ExpiredUnread.Covers(r) || len(l.uncounted) == maxUncounted {
-		return
-	}
-	if w.counted == nil {
-		w.counted = map[wal.GroupID]int64{}
-	}
-	w.counted[p.log] = r.To
-	l.uncounted = append(l.uncounted, r)
 }
 
 // storeExpired passes the queued ranges to the metadata leader. After a failure, the next measurement tries again.
 func (l *lagMonitor) storeExpired() {
-	if len(l.uncounted) == 0 || l.storing.Pending() {
+	if len(l.pendingRanges) == 0 || l.storing.Pending() {
 		return
 	}
-	slices.SortStableFunc(l.uncounted, func(a, b cluster.UnreadRange) int {
-		return cmp.Or(cmp.Compare(a.Group, b.Group), slices.Compare(a.StoredAs[:], b.StoredAs[:]), cmp.Compare(a.Partition, b.Partition))
+	ranges := slices.SortedFunc(maps.Keys(l.pendingRanges), func(a, b cluster.UnreadRange) int {
+		return cmp.Or(cmp.Compare(a.Group, b.Group), slices.Compare(a.StoredAs[:], b.StoredAs[:]),
+			cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To))
 	})
-	n := min(len(l.uncounted), maxCountedAtOnce)
-	change := cluster.UnreadChange{Ranges: l.uncounted[:n]}
-	l.storing = ask.Propose(l.box, message.CmdCountUnread, change, lagEvery, func(_ json.RawMessage, err error) {
-		if err == nil {
-			l.uncounted = slices.Clone(l.uncounted[n:])
-			l.announceFaults()
-			l.storeExpired()
+	change := cluster.UnreadChange{Ranges: ranges[:min(len(ranges), maxRangesAtOnce)]}
+	l.storing = ask.Propose(l.box, message.CmdUpdateExpired, change, lagEvery, func(_ json.RawMessage, err error) {
+		if err != nil {
+			return
 		}
+		for _, r := range change.Ranges {
+			delete(l.pendingRanges, r)
+		}
+		l.announceFaults()
+		l.storeExpired()
 	})
 }
 
 // announceFaults publishes the faults of the last measurement, and the stored counts of expired records.
 func (l *lagMonitor) announceFaults() {
 	all := map[faultKey]int64{}
-	maps.Copy(all, l.found)
-	if im := l.node.View.Image(); len(im.ExpiredUnread) > 0 {
-		now := kafka.Timestamp(l.node.Expiry().Now.UnixMilli())
-		for _, g := range l.groups {
-			for _, c := range im.ExpiredUnread.Of(g.id) {
-				if t := im.Stored(c.StoredAs); t != nil && c.Shown(now) > 0 {
-					all[faultKey{faultExpired, g.id, t.Name}] = c.Records
-				}
+	im, now := l.node.View.Image(), kafka.Timestamp(l.node.Expiry().Now.UnixMilli())
+	for _, g := range l.groups {
+		maps.Copy(all, g.faults) // an old and a new shard may both have the group
+		for _, c := range im.ExpiredUnread.Of(g.id) {
+			if t := im.Stored(c.StoredAs); t != nil && c.Shown(now) > 0 {
+				all[faultKey{faultExpired, g.id, t.Name}] = c.Records
 			}
 		}
 	}
@@ -215,10 +264,18 @@ func (l *lagMonitor) announceFaults() {
 }
 
 func (f fault) condition() health.Condition {
-	c := health.Condition{Subject: f.topic + " " + f.group, Problem: fmt.Sprintf(faultKinds[f.kind].problem, f.group, f.topic, f.value)}
+	row := faultKinds[f.kind]
+	amount := fmt.Sprintf("%d %s", f.value, row.unit)
+	if f.value != 1 {
+		amount += "s"
+	}
+	c := health.Condition{Subject: f.topic + " " + f.group, Problem: fmt.Sprintf(row.problem, f.group, amount, f.topic)}
 	why := "`chronik-server group why " + config.Quote(f.group) + "` shows the cause and the next step"
-	if f.kind == faultExpired {
-		return c.Advise("%s; when the loss is handled, run %s", why, remedy.AcknowledgeExpired.With(f.group))
+	switch acknowledge := remedy.AcknowledgeExpired.With(f.group); f.kind {
+	case faultExpired:
+		return c.Advise("%s; delete the group if it is no longer used, or handle the loss and run %s", why, acknowledge)
+	case faultExpiring:
+		return c.Advise("%s; if the group has stopped for good, delete it or run %s", why, acknowledge)
 	}
 	return c.Advise("%s", why)
 }

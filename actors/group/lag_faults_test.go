@@ -1,7 +1,10 @@
 package group
 
 import (
+	"maps"
 	"os"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +12,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
+	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/protocol/lag"
 	"chronik/wal"
@@ -19,6 +23,7 @@ func newFaultTest(t *testing.T, partitions int) lagTest {
 	l := newLagTest(t, partitions)
 	im := *l.Node.View.Image()
 	im.Topics["t"].ID = [16]byte{1}
+	im.Levels = map[string]int16{cluster.ChronikVersion: int16(cluster.Level8)}
 	im.ByGroup = map[wal.GroupID]cluster.PartitionRef{5: {Topic: im.Topics["t"]}}
 	l.Node.View.Publish(&im)
 	l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: membership{hasMembers: true, topics: []string{"t"}}})
@@ -46,19 +51,147 @@ func (l lagTest) expectFault(k faultKind, want bool) {
 	}
 }
 
+// store applies the queued ranges as the metadata leader would, and returns g's count.
+func (l lagTest) store(acknowledge bool) int64 {
+	im := *l.Node.View.Image()
+	change := cluster.UnreadChange{At: kafka.Timestamp(l.Node.Expiry().Now.UnixMilli()), Acknowledge: acknowledge}
+	change.Ranges = slices.SortedFunc(maps.Keys(l.monitor.pendingRanges), func(a, b cluster.UnreadRange) int { return int(a.From - b.From) })
+	if acknowledge {
+		change.Ranges = []cluster.UnreadRange{{Group: "g", StoredAs: im.Topics["t"].StoredAs()}}
+	}
+	clear(l.monitor.pendingRanges)
+	im.ExpiredUnread = im.ExpiredUnread.With(change)
+	l.Node.View.Publish(&im)
+	return im.ExpiredUnread.Get("g", im.Topics["t"].StoredAs()).Records
+}
+
+// expiredTo is the answer of a partition in which retention has just deleted the offsets below to.
+func (l lagTest) expiredTo(to int64) message.DescribeReplicaReply {
+	l.Passed += 2 * time.Second
+	defer func() { l.Passed += 2 * time.Second }()
+	return message.DescribeReplicaReply{LogStart: kafka.Offset(to), HighWatermark: 50_000,
+		Retention: lag.Retention{To: to, AtMs: l.Node.Expiry().Now.UnixMilli(), ExpiringTo: to + 100}}
+}
+
+// stop packs g, whose last use is now, at an offset.
+func (l lagTest) stop(offset int64) *offsetsPacked {
+	m := &offsetsPacked{Key: lagKey{"a", "g"}, IdleSince: l.Node.Expiry().Now.UnixMilli(),
+		Offsets: offsetTable{"t": {0: {Offset: offset}}}.pack()}
+	l.Hand(l.monitor, &membersChanged{Key: m.Key, membership: membership{topics: []string{"t"}}})
+	l.Hand(l.monitor, m)
+	return m
+}
+
 func TestSkipBetweenMeasurementsIsCounted(t *testing.T) {
-	for deletedAfterCommit, want := range map[time.Duration]int{-time.Second: 1, time.Second: 0} {
+	for steps, want := range map[string]int64{
+		"sweep=1010 commit=1010":                                 1000,
+		"commit=1010 sweep=1010":                                 0,
+		"sweep=1010 commit=1500 commit=50000":                    1000,
+		"commit=500 sweep=1010 commit=1010":                      510,
+		"sweep=1010 measure commit=1500 sweep=1200":              1000,
+		"sweep=1010 unwatched measure commit=1500 sweep=1200":    1000,
+		"sweep=1010 measure commit=1500 commit=50000 sweep=2000": 1000,
+	} {
 		l := newFaultTest(t, 1)
 		l.commit("a", "g", 1, 10)
-		l.probe(message.DescribeReplicaReply{HighWatermark: 1010})
-		l.commit("a", "g", 1, 1010)
-		at := l.Node.Expiry().Now.Add(deletedAfterCommit).UnixMilli()
-		for range 2 {
-			l.probe(message.DescribeReplicaReply{LogStart: 1010, HighWatermark: 1010, Retention: lag.Retention{To: 1010, AtMs: at}})
+		answer := l.expiredTo(0)
+		l.probe(answer)
+		for step := range strings.FieldsSeq(steps + " measure measure") {
+			name, value, _ := strings.Cut(step, "=")
+			switch n, _ := strconv.ParseInt(value, 10, 64); name {
+			case "sweep":
+				answer = l.expiredTo(n)
+			case "commit":
+				l.commit("a", "g", 1, n)
+			case "unwatched":
+				l.stop(10)
+			case "measure":
+				l.probe(answer)
+			}
 		}
-		if got := l.monitor.uncounted; len(got) != want || (want > 0 && got[0].To-got[0].From != 1000) {
-			t.Errorf("deleted %v after the commit: %+v", deletedAfterCommit, got)
+		if got := l.store(false); got != want {
+			t.Errorf("%s: %d records, want %d", steps, got, want)
 		}
+	}
+}
+
+func TestStoppedGroup(t *testing.T) {
+	for name, c := range map[string]struct {
+		ran, stopped        time.Duration
+		acknowledged, alarm bool
+	}{
+		"crashed":      {ran: establishedAfter, stopped: 48 * time.Hour, alarm: true},
+		"test run":     {ran: establishedAfter / 2, stopped: 48 * time.Hour},
+		"abandoned":    {ran: establishedAfter, stopped: stoppedFor},
+		"acknowledged": {ran: establishedAfter, stopped: 48 * time.Hour, acknowledged: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newFaultTest(t, 1)
+			l.commit("a", "g", 1, 10)
+			l.probe(message.DescribeReplicaReply{HighWatermark: 10})
+			l.Passed += c.ran
+			l.probe(message.DescribeReplicaReply{HighWatermark: 10})
+			l.store(false)
+			packed := l.stop(10)
+			l.probe(message.DescribeReplicaReply{HighWatermark: 10, Retention: lag.Retention{ExpiringTo: 20}})
+			l.expectFault(faultExpiring, c.ran >= establishedAfter)
+			if l.monitor.groups[packed.Key].offsets != nil {
+				t.Error("the watch has unpacked the group")
+			}
+			l.Hand(l.monitor, &offsetsGone{Key: packed.Key}) // another coordinator knows only what is durable
+			l.Hand(l.monitor, packed)
+			l.Passed += c.stopped
+			l.store(c.acknowledged)
+			l.probe(l.expiredTo(1010))
+			l.expectFault(faultExpiring, c.alarm)
+			if got := l.store(false); (got == 1000) != c.alarm {
+				t.Errorf("%d records are counted", got)
+			}
+			l.Hand(l.monitor, &offsetsGone{Key: packed.Key})
+			l.monitor.announceFaults()
+			l.expectFault(faultExpiring, false)
+			l.expectFault(faultExpired, false)
+		})
+	}
+}
+
+func TestRewriteIsNoCommit(t *testing.T) {
+	m := newMachine("g", nil, nil)
+	m.offsets.reporting = true
+	for i, c := range []committed{{Offset: 3, CommittedAt: 1}, {Offset: 3, CommittedAt: 1, Accounted: 4}, {Offset: 3, CommittedAt: 2, Accounted: 4}} {
+		m.apply(fact{Topic: "t", Offset: &c}, kafka.Offset(i))
+	}
+	if got := m.offsets.out.offsets; len(got) != 2 {
+		t.Errorf("reported: %+v", got)
+	}
+}
+
+// TestRatesOfConsumersThatDoNotJoin has a consumer that reads 100 records a second, and commits once a minute.
+func TestRatesOfConsumersThatDoNotJoin(t *testing.T) {
+	l := newFaultTest(t, 1)
+	l.stop(0)
+	describe := func() (r message.DescribeLagReply) {
+		l.monitor.describeProgress(l.monitor.groups[lagKey{"a", "g"}], l.Node.Env.Clock.Monotonic(), &r)
+		return r
+	}
+	end := int64(1_000_000) // the first commit is a reset to the end
+	for i := range 1000 {
+		if i%4 == 0 {
+			l.commit("a", "g", 1, end)
+		}
+		end += 1500
+		l.probe(message.DescribeReplicaReply{HighWatermark: kafka.Offset(end)})
+		r := describe()
+		if rate, known := r.Consumed["t"]; known != (i >= 8) || (known && rate != 100) {
+			t.Fatalf("measurement %d: %+v", i, r)
+		}
+		if i >= 4 && (r.Partitions[0].Produced != 100 || r.CommitInterval != time.Minute) {
+			t.Fatalf("measurement %d: %+v", i, r)
+		}
+	}
+	l.Passed += 2 * time.Minute
+	if r := describe(); r.CommitInterval != 0 {
+		t.Errorf("after the last commit: %+v", r)
 	}
 }
 
@@ -115,7 +248,7 @@ func TestUnknownEndAlarmsOnlyWhileTheGroupIsInUse(t *testing.T) {
 func TestAbandonedTopicRaisesNoAlarm(t *testing.T) {
 	l := newFaultTest(t, 1)
 	l.commit("a", "g", 1, 3)
-	due := message.DescribeReplicaReply{HighWatermark: 10, Retention: lag.Retention{DueTo: 10}}
+	due := message.DescribeReplicaReply{HighWatermark: 10, Retention: lag.Retention{ExpiringTo: 10}}
 	l.probe(due)
 	l.expectFault(faultExpiring, true)
 	l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: membership{hasMembers: true, topics: []string{"other"}}})

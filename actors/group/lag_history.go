@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"chronik/protocol/kafka"
+	"chronik/protocol/lag"
 )
 
 // maxLagSamples bounds a partition's history.
@@ -49,11 +50,34 @@ func (h lagHistory) age(offset kafka.Offset, now time.Duration) time.Duration {
 	return now - h[i].at
 }
 
-// endAt returns the high watermark at an earlier time, or false if the history does not reach back that far.
-func (h lagHistory) endAt(t time.Duration) (kafka.Offset, bool) {
-	i := sort.Search(len(h), func(i int) bool { return h[i].at > t })
-	if i == 0 {
-		return 0, false
+// rateWindow is the longest period over which a rate is measured.
+const rateWindow = 4 * time.Minute
+
+// rateMeter measures how fast a total grows, over the last half to whole of rateWindow, or since its first sample.
+type rateMeter struct {
+	first, middle, last rateSample
+	started             bool
+}
+
+type rateSample struct {
+	total int64
+	at    time.Duration // monotonic
+}
+
+func (m *rateMeter) add(total int64, at time.Duration) {
+	m.last = rateSample{total, at}
+	switch {
+	case !m.started:
+		m.first, m.middle, m.started = m.last, m.last, true
+	case at-m.middle.at >= rateWindow/2:
+		m.first, m.middle = m.middle, m.last
 	}
-	return h[i-1].end, true
+}
+
+// rate returns the growth per second, or lag.Unknown before the second sample.
+func (m *rateMeter) rate() float64 {
+	if m.last.at <= m.first.at {
+		return lag.Unknown
+	}
+	return float64(max(m.last.total-m.first.total, 0)) / (m.last.at - m.first.at).Seconds()
 }

@@ -23,7 +23,7 @@ func (l *lagMonitor) offsetsOf(g *lagGroup) iter.Seq2[*lagPartition, int64] {
 	}
 }
 
-// positionsOf yields the offsets of a watched group, and the first offsets of its partitions without one.
+// positionsOf yields a group's offsets and, if it is watched, the first offsets of its partitions without one.
 func (l *lagMonitor) positionsOf(g *lagGroup) iter.Seq2[*lagPartition, int64] {
 	return func(yield func(*lagPartition, int64) bool) {
 		for p, offset := range l.offsetsOf(g) {
@@ -31,12 +31,32 @@ func (l *lagMonitor) positionsOf(g *lagGroup) iter.Seq2[*lagPartition, int64] {
 				return
 			}
 		}
+		if g.watch == nil || len(g.watch.uncommitted) == 0 {
+			return
+		}
+		committed := l.committedTargets(g) // it may have committed since findUncommitted
 		for p, first := range g.watch.uncommitted {
-			if !l.hasOffset(g, p.lagTarget) && !yield(p, first) {
+			if !committed.has(p.lagTarget) && !yield(p, first) {
 				return
 			}
 		}
 	}
+}
+
+type targetSet map[lagTarget]bool
+
+// has also finds an offset that was committed without a topic id.
+func (s targetSet) has(at lagTarget) bool {
+	return s[at] || s[lagTarget{topicPartition: at.topicPartition}]
+}
+
+// committedTargets returns the partitions in which a group has an offset. It leaves the group packed.
+func (l *lagMonitor) committedTargets(g *lagGroup) targetSet {
+	set := targetSet{}
+	for p, offset := range l.offsetsOf(g) {
+		set[p.lagTarget] = offset >= 0
+	}
+	return set
 }
 
 // setPacked replaces a group's offsets with those that its shard holds.
@@ -45,7 +65,7 @@ func (l *lagMonitor) setPacked(m *offsetsPacked) {
 	if m.Offsets == "" {
 		l.releaseAll(g)
 		g.members, g.idleSince = 0, m.IdleSince
-		l.removeIfBare(m.Key)
+		l.removeIfEmpty(m.Key)
 		return
 	}
 	if g.packed != m.Offsets {

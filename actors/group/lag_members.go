@@ -23,8 +23,8 @@ func (m *membership) unassigned(p topicPartition) bool {
 	return subscribed && m.assigned != nil && !m.assigned[p]
 }
 
-// abandons reports whether the members are known not to subscribe to a topic. Its offsets stay until they expire.
-func (m *membership) abandons(topic string) bool {
+// unsubscribedFrom reports whether the members are known not to subscribe to a topic. Its offsets stay until they expire.
+func (m *membership) unsubscribedFrom(topic string) bool {
 	_, subscribed := slices.BinarySearch(m.topics, topic)
 	return m.hasMembers && len(m.topics) > 0 && !subscribed
 }

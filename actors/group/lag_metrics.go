@@ -183,7 +183,7 @@ func (l *lagMonitor) writeMetrics(w io.Writer) {
 		}
 		for _, t := range g.topics {
 			if t.expired > 0 {
-				metric.Sample(w, t.expired, "chronik_group_topic_expired_lag_records", "group", id, "topic", t.topic)
+				metric.Sample(w, t.expired, "chronik_group_topic_behind_log_start_records", "group", id, "topic", t.topic)
 			}
 			if t.total.Records() == lag.Unknown {
 				continue

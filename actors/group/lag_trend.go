@@ -68,13 +68,14 @@ func (l *lagMonitor) describe(ctx actor.Context, m *message.DescribeLag) {
 		if g.id != m.Group {
 			continue
 		}
-		reply.Partitions, reply.Consumed = l.progress(g, now)
+		l.describeProgress(g, now, reply)
+		topics := map[string]bool{}
+		for p := range l.positionsOf(g) {
+			topics[p.topic] = true
+		}
+		reply.Topics = slices.Sorted(maps.Keys(topics))
 		if g.trend != nil {
-			topics := map[string]bool{}
-			for p := range l.offsetsOf(g) {
-				topics[p.topic] = true
-			}
-			reply.Samples, reply.Topics = g.trend.samples(now), slices.Sorted(maps.Keys(topics))
+			reply.Samples = g.trend.samples(now)
 		}
 	}
 	m.Send(ctx, reply)

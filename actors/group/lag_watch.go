@@ -12,47 +12,59 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
-	"chronik/wal"
+	"chronik/protocol/lag"
 )
 
 const (
 	// watchFor is how long a group is watched after its last member has left, or after a commit without members.
 	watchFor = 15 * time.Minute
-	// maxJoins is how many joins of a group are remembered, and manyJoins how many show that its consumers keep restarting.
-	maxJoins  = 64
-	manyJoins = 3
+	// maxJoins is how many joins of a group are remembered.
+	maxJoins = 64
+	// maxJumps is how many commits in a partition are told apart between two measurements.
+	maxJumps = 16
 	// maxMemberless bounds the watched groups without members, whose memory is accounted as that of idle groups.
 	maxMemberless = 10_000
 	// maxUncommitted bounds the partitions without an offset that are watched, over all groups.
 	maxUncommitted = 100_000
-	// rateWindow is the longest period over which rates are measured. The shortest, after a start, is lagEvery.
-	rateWindow = 4 * time.Minute
 )
 
 // lagWatch is what the monitor knows about a group that has been used lately, beyond its offsets. All times are monotonic.
 type lagWatch struct {
 	membership
-	active     time.Duration // when the group last had members, or committed
-	standalone time.Duration // until when it counts as in use because it has committed without members
-	commits    bool          // it has had offsets; some applications never commit
-	joins      []time.Duration
+	active         time.Duration // when the group last had members, or committed
+	inUseUntil     time.Duration // set by a commit without members
+	commitInterval time.Duration // the longest time between its commits without members; 0 until it advances that way
+	commits        bool          // it has had offsets; some applications never commit
+	joins          []time.Duration
 
-	jumps  map[*lagPartition]jump // since the last measurement
+	jumps  map[*lagPartition][]jump // since the last measurement, oldest first
 	stalls map[*lagPartition]stall
 	// uncommitted has the subscribed partitions without an offset. The value is the first offset that the group should
 	// have read, or -1 until the partition is measured.
 	uncommitted map[*lagPartition]int64
-	counted     map[wal.GroupID]int64 // the end of the expired offsets that were passed on for counting
 
-	consumed map[string]int64 // offsets, by topic
-	marks    []rateMark       // at most three, oldest first; the last is of the last measurement
-	shareLag int64            // as a share group last reported it; -1 if unknown
+	consumed map[string]*consumption // by topic
+	shareLag int64                   // as a share group last reported it; -1 if unknown
 }
 
-// jump is a partition's largest commit between two measurements. A consumer that resets its position makes one.
+// offsetMove is a commit in a partition that already had an offset.
+type offsetMove struct {
+	partition *lagPartition
+	from, to  int64
+}
+
+// jump is a run of commits in a partition. at is the time of the first, so that a record that was deleted later never
+// counts as skipped.
 type jump struct {
 	from, to int64
 	at       time.Duration
+}
+
+// consumption counts the offsets that a group has passed in a topic.
+type consumption struct {
+	total int64
+	at    time.Duration // of the last commit
+	meter rateMeter
 }
 
 // stall is an offset that has not moved, although it is not at the end of its partition.
@@ -61,14 +73,9 @@ type stall struct {
 	since  time.Duration
 }
 
-type rateMark struct {
-	at       time.Duration
-	consumed map[string]int64
-}
-
-// inUse reports whether somebody relies on the group. Only then do its faults raise alarms.
+// inUse reports whether the group has consumers, even if they do not join or keep restarting.
 func (w *lagWatch) inUse(now time.Duration) bool {
-	return w.hasMembers || now < w.standalone || w.joinsSince(now-watchFor) >= manyJoins
+	return w.hasMembers || now < w.inUseUntil || w.joinsSince(now-watchFor) >= lag.ManyJoins
 }
 
 func (w *lagWatch) joinsSince(t time.Duration) int {
@@ -89,39 +96,80 @@ func (l *lagMonitor) setMembers(m *membersChanged) {
 	g.share = m.Share
 	w := l.watch(g)
 	w.membership = m.membership
+	w.inUseUntil, w.commitInterval = 0, 0
 	for range m.Joins {
 		w.joins = append(w.joins[max(len(w.joins)+1-maxJoins, 0):], w.active)
 	}
 }
 
-// noteCommit records that a group has replaced an offset.
-func (l *lagMonitor) noteCommit(g *lagGroup, p *lagPartition, from, to int64) {
-	w := g.watch
-	if w == nil && l.memberless >= maxMemberless {
+// noteCommit records that a group has replaced offsets.
+func (l *lagMonitor) noteCommit(g *lagGroup, moves []offsetMove) {
+	if len(moves) == 0 {
 		return
 	}
-	if w == nil {
+	now := l.node.Env.Clock.Monotonic()
+	if g.watch == nil {
+		if g.share || l.memberless >= maxMemberless {
+			return
+		}
 		l.memberless++
+		l.watch(g)
 	}
+	w, consuming := g.watch, true
 	if !g.share { // a share group's offsets are polled, which is no use of the group
-		w = l.watch(g)
 		if !w.hasMembers {
-			w.standalone = w.active + watchFor
+			consuming = w.noteMemberlessCommit(moves, now)
+		}
+		w.active = now
+	}
+	for _, m := range moves {
+		if m.from == m.to || m.from < 0 {
+			continue
+		}
+		w.addJump(m, now)
+		if consuming {
+			w.addConsumed(m, now)
 		}
 	}
-	if from == to || from < 0 || w == nil {
+}
+
+// noteMemberlessCommit reports whether a commit without members comes from a consumer. The first one may be a reset.
+func (w *lagWatch) noteMemberlessCommit(moves []offsetMove, now time.Duration) (consuming bool) {
+	consuming = now < w.inUseUntil
+	w.inUseUntil = now + watchFor
+	switch {
+	case !consuming:
+		w.consumed, w.commitInterval = nil, 0
+	case slices.ContainsFunc(moves, func(m offsetMove) bool { return m.to > m.from }):
+		w.commitInterval = max(w.commitInterval, now-w.active)
+	}
+	return consuming
+}
+
+// addJump joins commits that are less than a second apart, and those beyond maxJumps.
+func (w *lagWatch) addJump(m offsetMove, now time.Duration) {
+	if w.jumps == nil {
+		w.jumps = map[*lagPartition][]jump{}
+	}
+	all := w.jumps[m.partition]
+	if n := len(all); n == maxJumps || (n > 0 && now-all[n-1].at < time.Second) {
+		all[n-1].to = m.to
 		return
 	}
-	if w.jumps == nil {
-		w.jumps = map[*lagPartition]jump{}
-	}
-	if last, ok := w.jumps[p]; !ok || to-from > last.to-last.from {
-		w.jumps[p] = jump{from, to, l.node.Env.Clock.Monotonic()}
-	}
+	w.jumps[m.partition] = append(all, jump{m.from, m.to, now})
+}
+
+func (w *lagWatch) addConsumed(m offsetMove, now time.Duration) {
 	if w.consumed == nil {
-		w.consumed = map[string]int64{}
+		w.consumed = map[string]*consumption{}
 	}
-	w.consumed[p.topic] += max(to-int64(p.position(from)), 0)
+	c := w.consumed[m.partition.topic]
+	if c == nil {
+		c = &consumption{}
+		w.consumed[m.partition.topic] = c
+	}
+	c.total += max(m.to-int64(m.partition.position(m.from)), 0)
+	c.at = now
 }
 
 // prepareWatches begins a measurement: it ends the watches of unused groups, and finds the partitions to probe for the others.
@@ -141,9 +189,11 @@ func (l *lagMonitor) prepareWatches(im *cluster.Image) {
 	for _, key := range watched {
 		g := l.groups[key]
 		if w := g.watch; !w.hasMembers {
-			if now-w.active > watchFor || l.memberless == maxMemberless {
+			// Only a watch gives a share group's offsets.
+			needed := now-w.active <= watchFor || (g.share && l.hasStopped(im, g))
+			if !needed || l.memberless == maxMemberless {
 				l.unwatch(g)
-				l.removeIfBare(key)
+				l.removeIfEmpty(key)
 				continue
 			}
 			l.memberless++
@@ -174,9 +224,7 @@ func (l *lagMonitor) findUncommitted(im *cluster.Image, g *lagGroup, room *int) 
 	w.commits = w.commits || len(g.offsets) > 0 || g.packed != ""
 	before := w.uncommitted
 	w.uncommitted = nil
-	if len(w.topics) > 0 {
-		l.unpack(g) // for hasOffset
-	}
+	committed := l.committedTargets(g)
 	for _, name := range w.topics {
 		t := im.Topics[name]
 		if t == nil {
@@ -185,7 +233,7 @@ func (l *lagMonitor) findUncommitted(im *cluster.Image, g *lagGroup, room *int) 
 		for i := range int32(len(t.Partitions)) {
 			at := lagTarget{topicPartition{name, i}, t.StoredAs()}
 			expected := w.commits || w.unassigned(at.topicPartition)
-			if !expected || *room == 0 || l.hasOffset(g, at) {
+			if !expected || *room == 0 || committed.has(at) {
 				continue
 			}
 			if w.uncommitted == nil {
@@ -203,14 +251,6 @@ func (l *lagMonitor) findUncommitted(im *cluster.Image, g *lagGroup, room *int) 
 	for p := range before {
 		l.release(p)
 	}
-}
-
-func (l *lagMonitor) hasOffset(g *lagGroup, at lagTarget) bool {
-	offset, ok := g.offsets[l.partitions[at]]
-	if !ok {
-		offset, ok = g.offsets[l.partitions[lagTarget{topicPartition: at.topicPartition}]] // committed without a topic id
-	}
-	return ok && offset >= 0
 }
 
 // pollShareGroup asks a share group for its start offsets. They move on the partitions' leaders, so it cannot report them.
@@ -287,41 +327,46 @@ func (l *lagMonitor) endMeasurement(g *lagGroup, now time.Duration) {
 		}
 		w.stalls[p] = s
 	}
-	if len(w.marks) == 3 {
-		if w.marks[2].at-w.marks[1].at >= rateWindow/2 {
-			w.marks = slices.Delete(w.marks, 0, 1)
+	for _, c := range w.consumed {
+		if now-c.at < rateWindow/2 {
+			c.meter.add(c.total, c.at) // from commit to commit, so that a long commit interval does not distort the rate
 		} else {
-			w.marks = w.marks[:2]
+			c.meter.add(c.total, now)
 		}
 	}
-	w.marks = append(w.marks, rateMark{now, maps.Clone(w.consumed)})
 }
 
-// progress returns what `group why` needs from the coordinator.
-func (l *lagMonitor) progress(g *lagGroup, now time.Duration) (all []message.PartitionProgress, consumed map[string]float64) {
+// describeProgress fills in what `group why` needs from the coordinator.
+func (l *lagMonitor) describeProgress(g *lagGroup, now time.Duration, reply *message.DescribeLagReply) {
 	w := g.watch
-	if w == nil || len(w.marks) == 0 {
-		return nil, nil
+	if w == nil {
+		return
 	}
-	first, last := w.marks[0], w.marks[len(w.marks)-1]
-	seconds := (last.at - first.at).Seconds()
-	consumed = map[string]float64{}
+	if overdue := now-w.active > 2*w.commitInterval+lagEvery; !overdue {
+		reply.CommitInterval = w.commitInterval
+	}
+	reply.Consumed = map[string]float64{}
+	for topic, c := range w.consumed {
+		if rate := c.meter.rate(); rate >= 0 {
+			reply.Consumed[topic] = rate
+		}
+	}
+	var all []message.PartitionProgress
 	for p, offset := range l.positionsOf(g) {
 		if p.deleted {
 			continue
 		}
-		x := message.PartitionProgress{Topic: p.topic, Partition: p.partition, Offset: offset, Produced: -1}
+		x := message.PartitionProgress{Topic: p.topic, Partition: p.partition, Offset: offset, Produced: lag.Unknown}
 		if s, ok := w.stalls[p]; ok && s.offset == offset {
 			x.StalledMs, x.Joins = (now - s.since).Milliseconds(), w.joinsSince(s.since)
 		}
-		if earlier, ok := p.history.endAt(first.at); ok && p.known && seconds > 0 {
-			x.Produced = float64(p.end-earlier) / seconds
-			consumed[p.topic] = float64(last.consumed[p.topic]-first.consumed[p.topic]) / seconds
+		if p.known {
+			x.Produced = p.produced.rate()
 		}
 		all = append(all, x)
 	}
 	slices.SortFunc(all, func(a, b message.PartitionProgress) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
-	return all, consumed
+	reply.Partitions = all
 }

@@ -39,7 +39,8 @@ func (s *offsetStore) apply(f fact, at kafka.Offset) {
 	if s.reporting {
 		c, ok := s.table.get(f.Topic, f.Partition)
 		at := topicPartition{f.Topic, f.Partition}
-		if ok {
+		rewritten := had && c.Offset == old.Offset && c.CommittedAt == old.CommittedAt && c.TopicID == old.TopicID
+		if ok && !rewritten { // the monitor takes every report for a commit
 			s.out.offsets = append(s.out.offsets, offsetChange{topicPartition: at, stored: c.TopicID, offset: c.Offset})
 		}
 		if had && (!ok || old.TopicID != c.TopicID) {

@@ -46,9 +46,11 @@ type DescribeLag struct {
 type DescribeLagReply struct {
 	Answered
 	Samples    []LagSample // oldest first
-	Topics     []string    // those that Samples cover
+	Topics     []string    // those that the group reads
 	Partitions []PartitionProgress
 	Consumed   map[string]float64 // offsets per second, by topic; absent if unknown
+	// CommitInterval is 0 unless consumers keep committing without joining the group.
+	CommitInterval time.Duration
 }
 
 // PartitionProgress is what a group's coordinator has lately seen in one partition.

@@ -31,7 +31,7 @@ const (
 	CmdAlterSessions    CommandKind = "alter-sessions"  // its body is a cluster.SessionChange
 	CmdRecordFile       CommandKind = "record-file"     // its body is a cluster.AppliedFile, its reply a FileRecorded
 	CmdRecordReset      CommandKind = "record-reset"    // its body is a cluster.OffsetReset
-	CmdCountUnread      CommandKind = "count-unread"    // its body is a cluster.UnreadChange
+	CmdUpdateExpired    CommandKind = "update-expired"  // its body is a cluster.UnreadChange
 	CmdDescribeQuorum   CommandKind = "describe-quorum" // changes nothing: the leader describes the replicas
 	CmdBarrier          CommandKind = "barrier"         // changes nothing: see MetaCommandReply.Caught
 )

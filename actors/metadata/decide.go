@@ -96,8 +96,8 @@ func (d *decider) decide(kind message.CommandKind, body json.RawMessage) decisio
 		out, err = d.recordFile(body)
 	case message.CmdRecordReset:
 		out, err = d.recordReset(body)
-	case message.CmdCountUnread:
-		out, err = d.countUnread(body)
+	case message.CmdUpdateExpired:
+		out, err = d.updateExpired(body)
 	case message.CmdAlterLink:
 		out, err = d.alterLink(body)
 	case message.CmdRestored:

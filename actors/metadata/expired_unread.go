@@ -7,8 +7,8 @@ import (
 	"chronik/protocol/kerror"
 )
 
-// countUnread decides CmdCountUnread.
-func (d *decider) countUnread(body json.RawMessage) (decision, error) {
+// updateExpired decides CmdUpdateExpired.
+func (d *decider) updateExpired(body json.RawMessage) (decision, error) {
 	if err := d.im.Require(cluster.Level8, "counting expired records"); err != nil {
 		return refuse(kerror.UnsupportedVersion, err.Error()), nil
 	}

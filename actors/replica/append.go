@@ -197,6 +197,9 @@ func (a *appender) appendVerified(ctx actor.Context, v *view, m *message.AppendB
 	if rollBefore(v, &h, len(a.queue)) {
 		a.command(ctx, v, command{Kind: cmdRoll})
 	}
+	if h.Control() {
+		a.command(ctx, v, startCountingMarkers(v)...)
+	}
 	a.memory.charge(v.o.Node, v.log.end.Producers, m)
 	a.proposeBatch(ctx, v, &h, m.Raw, p)
 }

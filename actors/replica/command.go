@@ -49,7 +49,7 @@ type command struct {
 	Now, Before kafka.Timestamp
 	// DelayMs is the delivery delay of a cmdDelay. It is encoded in the place of Before.
 	DelayMs int64
-	// From begins the offsets that retention has deleted without a break. It is encoded in the place of Before.
+	// From is the first offset of the contiguous range that retention has deleted. It is encoded in the place of Before.
 	From      kafka.Offset
 	Tier      *tier.Change
 	Producers *producers

@@ -37,6 +37,15 @@ func expiryCommand(v *view, start kafka.Offset, now kafka.Timestamp) command {
 	return c
 }
 
+// startCountingMarkers returns the commands that must precede a transaction marker. At feature level 8, a partition's first
+// marker follows an expiry of no offsets. So the log itself says from which entry on replicas count state.Markers.
+func startCountingMarkers(v *view) []command {
+	if v.log.end.Expired != nil || !v.o.Node.View.Image().AtLeast(cluster.Level8) {
+		return nil
+	}
+	return []command{{Kind: cmdAdvanceLogStart, Now: kafka.Timestamp(v.o.Node.Expiry().Now.UnixMilli())}}
+}
+
 // applyExpiry records the offsets that a cmdAdvanceLogStart deletes, if it comes from retention.
 func (s *state) applyExpiry(c command) {
 	if c.Now != 0 {
@@ -50,16 +59,17 @@ func (s *state) recordsEnd() kafka.Offset { return s.NextOffset - kafka.Offset(s
 // describeRetention returns what retention has deleted, and will delete soon.
 func describeRetention(v *view) (r lag.Retention) {
 	if e := v.log.end.Expired; e != nil {
-		r.From, r.To, r.AtMs = int64(e.From), int64(min(e.To, v.log.start)), int64(e.At)
+		r = lag.Retention{From: int64(e.From), To: int64(min(e.To, v.log.start)), Start: int64(e.Start), AtMs: int64(e.At)}
 	}
 	if retains(v) {
 		due, _ := v.readable(false)
-		r.DueTo = int64(min(nearRetention(v), due, v.log.end.recordsEnd()))
+		r.ExpiringTo = int64(min(nearRetention(v), due, v.log.end.recordsEnd()))
 	}
 	return r
 }
 
 // nearRetention returns the offset below which segments have used up four fifths of retention.ms or retention.bytes.
+// It knows no age for records without timestamps, and only the newest timestamp of a page of tiered objects.
 func nearRetention(v *view) (end kafka.Offset) {
 	now, ms, limit := v.o.Node.Expiry().Now.UnixMilli(), v.cfg.RetentionMs, v.cfg.RetentionBytes
 	old := func(newest int64) bool { return ms >= 0 && newest >= 0 && now-newest > ms-ms/5 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"chronik/actors/cluster"
+	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/protocol/lag"
 	"chronik/wal/segment"
@@ -65,8 +66,31 @@ func TestNearRetention(t *testing.T) {
 	s.flushTo(segments...)
 	for _, c := range []struct{ ms, bytes, want int64 }{{-1, -1, 0}, {40_000, -1, 0}, {35_000, -1, 1}, {11_000, -1, 3}, {-1, 300, 0}, {-1, 240, 1}} {
 		s.v.cfg.RetentionMs, s.v.cfg.RetentionBytes = c.ms, c.bytes
-		if got := describeRetention(s.v).DueTo; got != c.want {
+		if got := describeRetention(s.v).ExpiringTo; got != c.want {
 			t.Errorf("%+v: due to %d", c, got)
+		}
+	}
+}
+
+// TestMarkersFollowFromTheLog: a replica of an earlier release does not count markers, so none may until the log says so.
+func TestMarkersFollowFromTheLog(t *testing.T) {
+	for level, want := range map[cluster.FeatureLevel]int64{cluster.Level7: 0, cluster.Level8: 2} {
+		s := newScene(t)
+		im := *s.Node.View.Image()
+		im.Levels = map[string]int16{cluster.ChronikVersion: int16(level)}
+		s.Node.View.Publish(&im)
+		end := s.v.log.end
+		for range 2 {
+			for _, c := range startCountingMarkers(s.v) {
+				end.applyCommand(c)
+			}
+			raw := batch.BuildMarker(batch.Producer{ID: 1}, batch.Marker{}, 1)
+			batch.Stamp(raw, end.NextOffset, 1)
+			h, _ := batch.ParseHeader(raw)
+			end.applyBatch(&h, raw)
+		}
+		if end.Markers != want || (end.Expired != nil) != (want > 0) {
+			t.Errorf("level %d: %d markers, and %+v", level, end.Markers, end.Expired)
 		}
 	}
 }

@@ -52,9 +52,9 @@ type state struct {
 	Forgotten kafka.Timestamp `json:"Forgotten,omitempty"`
 	// Delay is nil unless consumers have to wait for records.
 	Delay *delayState `json:"Delay,omitempty"`
-	// Expired is nil until retention deletes records at feature level 8.
+	// Expired is nil until the first expiry or transaction marker at feature level 8.
 	Expired *expiredRange `json:"Expired,omitempty"`
-	// Markers is the number of transaction markers at the end of the log. Earlier releases ignore it.
+	// Markers is the number of transaction markers at the end of the log. It stays 0 while Expired is nil.
 	Markers int64 `json:"Markers,omitempty"`
 
 	// encoder passes from one flushed state to the next; nil while there are few producers.
@@ -94,7 +94,7 @@ func (s *state) applyBatch(h *batch.Header, raw []byte) {
 		s.Epochs = append(s.Epochs, epochStart{h.LeaderEpoch, h.BaseOffset, stored.CRC})
 	}
 	s.NextOffset = h.NextOffset()
-	if h.Control() {
+	if h.Control() && s.Expired != nil {
 		s.Markers++
 	} else {
 		s.Markers = 0

@@ -26,7 +26,7 @@ func (p *partition) countExpired(from int64) {
 		lost := cluster.UnreadRange{Group: p.at.Group, StoredAs: topic.StoredAs(), Partition: p.at.Index,
 			From: max(from, m.Retention.From), To: m.Retention.To}
 		change := cluster.UnreadChange{Ranges: []cluster.UnreadRange{lost}}
-		ask.Propose(p.box, message.CmdCountUnread, change, countTimeout, func(_ json.RawMessage, err error) {
+		ask.Propose(p.box, message.CmdUpdateExpired, change, countTimeout, func(_ json.RawMessage, err error) {
 			if err != nil {
 				p.node.Env.Log.Warn("cannot record that records expired unread", "group", p.at.Group, "topic", topic.Name,
 					"start_offset", lost.From, "end_offset", lost.To, "error", err)

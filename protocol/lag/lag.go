@@ -3,6 +3,9 @@ package lag
 // Unknown stands for a lag or an offset that is not known.
 const Unknown = -1
 
+// ManyJoins is how many consumer starts without progress show a crash loop.
+const ManyJoins = 3
+
 // Of returns the lag in a partition whose log has the offsets [start, end).
 func Of(committed, start, end int64) int64 {
 	if committed < 0 || start < 0 || end < 0 {

@@ -7,8 +7,10 @@ type Retention struct {
 	From int64 `json:"from,omitempty"`
 	To   int64 `json:"to,omitempty"`
 	AtMs int64 `json:"at_ms,omitempty"`
-	// Offsets below DueTo are in the last fifth of retention.ms or retention.bytes.
-	DueTo int64 `json:"due_to,omitempty"`
+	// Start is the log start offset that retention set. The offsets [To, Start) were transaction markers.
+	Start int64 `json:"start,omitempty"`
+	// Offsets below ExpiringTo are in the last fifth of retention.ms or retention.bytes.
+	ExpiringTo int64 `json:"expiring_to,omitempty"`
 }
 
 // Expired returns how many offsets from a group's own onward retention has deleted.
@@ -24,5 +26,15 @@ func (r Retention) Expiring(committed, start int64) int64 {
 	if committed < 0 {
 		return 0
 	}
-	return max(r.DueTo-max(start, committed), 0)
+	return max(r.ExpiringTo-max(start, committed), 0)
+}
+
+// Unexplained returns how many offsets between a group's own and the log start are not known to have expired. They were
+// trimmed, or expired before the partition recorded that.
+func (r Retention) Unexplained(committed, start int64) int64 {
+	if committed < 0 {
+		return 0
+	}
+	explained := max(min(r.Start, start)-max(r.From, committed), 0)
+	return max(start-committed, 0) - explained
 }

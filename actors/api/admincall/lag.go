@@ -32,13 +32,18 @@ type NodeLagFacts struct {
 	Counts     bool             `json:"counts,omitempty"`
 	Expired    []ExpiredCount   `json:"expired,omitempty"`
 	Partitions []PartitionFacts `json:"partitions,omitempty"` // those that the node leads
-	// Fetchers omits the clients about which the node cannot tell.
+	// Fetchers covers only connections that fetch topics which the caller may describe. It omits the clients about which
+	// the node cannot tell.
 	Fetchers []Fetcher `json:"fetchers,omitempty"`
 
 	// Only the coordinator has these.
 	Progress []message.PartitionProgress `json:"progress,omitempty"`
 	Consumed map[string]float64          `json:"consumed,omitempty"` // offsets per second, by topic
 	History  []LagPoint                  `json:"history,omitempty"`  // empty if it covers a hidden topic
+	// CommitIntervalMs is 0 unless consumers keep committing without joining the group.
+	CommitIntervalMs int64 `json:"commit_interval_ms,omitempty"`
+	// AllVisible is set if the caller may describe all topics of the group. Otherwise Fetchers may lack its connections.
+	AllVisible bool `json:"all_visible,omitempty"`
 }
 
 // ExpiredCount is the number of a topic's records that expired before a group had read them.
@@ -54,6 +59,7 @@ type ExpiredCount struct {
 type PartitionFacts struct {
 	Topic       string           `json:"topic"`
 	Partition   int32            `json:"partition"`
+	LogStart    int64            `json:"log_start"`
 	Retention   lag.Retention    `json:"retention"`
 	RetentionMs int64            `json:"retention_ms"` // -1 if records do not expire by age
 	Transaction *OpenTransaction `json:"transaction,omitempty"`
@@ -86,6 +92,7 @@ var AcknowledgeExpired = &extension.Call[AcknowledgeRequest, extension.None]{Nam
 		{Operation: acl.Read, Resource: acl.Group, Name: func(r *AcknowledgeRequest) string { return r.Group }}}}
 
 // AcknowledgeRequest has, by topic and partition, the offsets below which expired records are not to be counted any more.
+// An offset counts only up to the log start, so any but 0 must be sent to the partition's leader.
 type AcknowledgeRequest struct {
 	Group  string                     `json:"group"`
 	Topics map[string]map[int32]int64 `json:"topics"`

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -23,12 +24,24 @@ import (
 	"chronik/protocol/must"
 )
 
-// Unread counts the records that a group has not read, and that its lag omits. Unknown counts are -1.
+// Unread counts the unread records that a group's lag omits. Unknown counts are -1.
 type Unread struct {
 	// Uncommitted is the number of records in those partitions of the group's topics in which it has no offset.
 	Uncommitted int64 `json:"uncommitted"`
 	// Expired is the number that retention deleted before the group had committed them, since the last acknowledgement.
 	Expired int64 `json:"expired"`
+}
+
+// Summary lists the counts that are above 0. It is empty if there are none.
+func (u Unread) Summary() string {
+	var parts []string
+	if u.Uncommitted > 0 {
+		parts = append(parts, fmt.Sprintf("%d without an offset", u.Uncommitted))
+	}
+	if u.Expired > 0 {
+		parts = append(parts, fmt.Sprintf("%d expired", u.Expired))
+	}
+	return strings.Join(parts, ", ")
 }
 
 // Explanation says why a group is behind.
@@ -45,7 +58,7 @@ type nodeLagFacts struct {
 	err        error // nil if all nodes have answered
 	measured   bool  // some node has
 	counts     bool  // the cluster counts expired records
-	partitions map[TopicPartition]admincall.PartitionFacts
+	partitions map[TopicPartition]ledPartition
 	expired    map[string]map[string]admincall.ExpiredCount // by group and topic
 	fetchers   map[admincall.LagClient][]admincall.Fetcher
 	nodes      int
@@ -53,41 +66,49 @@ type nodeLagFacts struct {
 	coordinator admincall.NodeLagFacts
 }
 
+type ledPartition struct {
+	admincall.PartitionFacts
+	leader int32
+}
+
 func (svc *GroupService) lagFacts(ctx context.Context, req admincall.LagFactsRequest, coordinator int32) *nodeLagFacts {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
-	out := &nodeLagFacts{partitions: map[TopicPartition]admincall.PartitionFacts{},
+	out := &nodeLagFacts{partitions: map[TopicPartition]ledPartition{},
 		expired: map[string]map[string]admincall.ExpiredCount{}, fetchers: map[admincall.LagClient][]admincall.Fetcher{}}
 	parts := splitLagRequest(req)
-	answers, err := askNodes(ctx, svc.client, func(node int32) ([]admincall.NodeLagFacts, error) {
+	type answer struct {
+		admincall.NodeLagFacts
+		node int32
+	}
+	answers, err := askNodes(ctx, svc.client, func(node int32) ([]answer, error) {
 		var all admincall.NodeLagFacts
 		for _, part := range parts {
 			facts, err := extension.Do(ctx, svc.client.toNodeBriefly(node), admincall.LagFacts, part)
 			if err != nil {
 				return nil, err
 			}
-			all.Expired = append(all.Expired, facts.Expired...)
-			all.Partitions = append(all.Partitions, facts.Partitions...)
-			all.Fetchers = append(all.Fetchers, facts.Fetchers...)
-			all.Counts, all.Progress = facts.Counts, facts.Progress
-			all.Consumed, all.History = facts.Consumed, facts.History
+			facts.Expired = append(all.Expired, facts.Expired...)
+			facts.Partitions = append(all.Partitions, facts.Partitions...)
+			facts.Fetchers = append(all.Fetchers, facts.Fetchers...)
+			all = facts
 		}
 		if node == coordinator {
 			out.coordinator = all
 		}
-		return []admincall.NodeLagFacts{all}, nil
+		return []answer{{all, node}}, nil
 	})
 	out.err, out.nodes, out.measured = err, len(answers), len(answers) > 0
 	for _, a := range answers {
 		out.counts = out.counts || a.Counts
 		for _, p := range a.Partitions {
-			out.partitions[TopicPartition{p.Topic, p.Partition}] = p
+			out.partitions[TopicPartition{p.Topic, p.Partition}] = ledPartition{p, a.node}
 		}
 		for _, f := range a.Fetchers {
 			out.fetchers[f.LagClient] = append(out.fetchers[f.LagClient], f)
 		}
 	}
-	for _, a := range append(answers, out.coordinator) { // the coordinator has seen the last acknowledgement
+	for _, a := range append(answers, answer{out.coordinator, coordinator}) { // the coordinator has seen the last acknowledgement
 		for _, c := range a.Expired {
 			if out.expired[c.Group] == nil {
 				out.expired[c.Group] = map[string]admincall.ExpiredCount{}
@@ -160,27 +181,37 @@ func (f *nodeLagFacts) member(m Member) lagcause.Member {
 			out.Silent = min(out.Silent, time.Duration(x.IdleMs)*time.Millisecond)
 		}
 	}
-	if f.err != nil || (out.Silent == lagcause.Never && len(seen) < f.nodes) {
+	if f.err != nil || !f.coordinator.AllVisible || (out.Silent == lagcause.Never && len(seen) < f.nodes) {
 		out.Silent = 0
 	}
 	return out
 }
 
-// addSubscribed adds to d the partitions of its topics in which it has neither an offset nor an owner.
-func (svc *GroupService) addSubscribed(ctx context.Context, d *GroupDescription) {
-	topics, listed := map[string]bool{}, map[TopicPartition]bool{}
+// addSubscribed adds to d the partitions of its topics in which it has neither an offset nor an owner. It reports whether
+// it could list all topics that the user may describe.
+func (svc *GroupService) addSubscribed(ctx context.Context, d *GroupDescription) (complete bool) {
+	visible, listed := map[string]bool{}, map[TopicPartition]bool{}
 	for _, x := range d.Offsets {
-		topics[x.Topic], listed[x.TopicPartition] = true, true
+		visible[x.Topic], listed[x.TopicPartition] = true, true
 	}
 	for _, m := range d.Members {
 		for _, topic := range m.Topics {
-			topics[topic] = true
+			if _, known := visible[topic]; !known {
+				visible[topic] = !svc.client.Access.Denies(ctx, acl.Describe, acl.Topic, topic)
+			}
 		}
 	}
-	if len(topics) == 0 {
-		return
+	maps.DeleteFunc(visible, func(_ string, ok bool) bool { return !ok })
+	if len(visible) == 0 {
+		return true
 	}
-	m, _ := svc.client.Metadata(ctx, sortedKeys(topics)...) // without it, the listed partitions are unavailable too
+	m, err := svc.client.Metadata(ctx, sortedKeys(visible)...)
+	complete = err == nil
+	for _, t := range m.Topics {
+		if len(t.Partitions) == 0 && !errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
+			complete = false
+		}
+	}
 	var missing kadm.TopicsSet
 	m.Topics.EachPartition(func(p kadm.PartitionDetail) {
 		if !listed[TopicPartition{p.Topic, p.Partition}] {
@@ -192,12 +223,13 @@ func (svc *GroupService) addSubscribed(ctx context.Context, d *GroupDescription)
 			Lag: lag.Unknown, LagSeconds: lag.Unknown, Members: []string{}})
 	}
 	slices.SortFunc(d.Offsets, func(a, b PartitionLag) int { return a.compare(b.TopicPartition) })
+	return complete
 }
 
 // Explain completes a description with the partitions that the group overlooks, and with its Explanation. Whatever cannot
 // be found out is left unknown.
 func (svc *GroupService) Explain(ctx context.Context, d *GroupDescription) {
-	svc.addSubscribed(ctx, d)
+	complete := svc.addSubscribed(ctx, d)
 	req := admincall.LagFactsRequest{Groups: []string{d.Name}, Explain: &d.Name, Partitions: map[string][]int32{}}
 	for _, x := range d.Offsets {
 		if x.Lag != 0 || x.Offset < x.StartOffset {
@@ -213,6 +245,9 @@ func (svc *GroupService) Explain(ctx context.Context, d *GroupDescription) {
 	nodes := svc.lagFacts(ctx, req, d.Coordinator)
 	e := &Explanation{History: list(nodes.coordinator.History)}
 	facts := d.facts(nodes)
+	if !complete {
+		facts.Incomplete, e.Uncommitted = true, lag.Unknown
+	}
 	facts.Expired, e.Expired = nodes.expiredOf(d.Name, d.deletedOffsets())
 	svc.nameTransactions(ctx, facts.Partitions)
 	for _, x := range d.Offsets {
@@ -244,7 +279,8 @@ func (d *GroupDescription) deletedOffsets() map[TopicPartition]int64 {
 }
 
 func (d *GroupDescription) facts(nodes *nodeLagFacts) lagcause.Facts {
-	f := lagcause.Facts{Group: d.Name, Type: d.Type, State: d.State, Measured: nodes.measured, Consumed: nodes.coordinator.Consumed}
+	f := lagcause.Facts{Group: d.Name, Type: d.Type, State: d.State, Measured: nodes.measured, Consumed: nodes.coordinator.Consumed,
+		CommitInterval: time.Duration(nodes.coordinator.CommitIntervalMs) * time.Millisecond}
 	index, subscribed := map[string]int{}, map[string]bool{}
 	for i, m := range d.Members {
 		f.Members, index[m.ID] = append(f.Members, nodes.member(m)), i
@@ -267,7 +303,11 @@ func (d *GroupDescription) facts(nodes *nodeLagFacts) lagcause.Facts {
 			Retention: time.Duration(min(log.RetentionMs, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond}
 		if x.Offset < 0 {
 			p.Unread = lag.Of(0, x.StartOffset, x.EndOffset)
-		} else if x.OnlyMarkers {
+		} else {
+			countedTo := nodes.expired[d.Name][x.Topic].CountedTo[x.Partition]
+			p.Deleted = log.Retention.Unexplained(max(x.Offset, countedTo), x.StartOffset)
+		}
+		if x.OnlyMarkers {
 			p.Unread = 0
 		}
 		if seen, ok := progress[x.TopicPartition]; ok {
@@ -319,7 +359,8 @@ func (svc *GroupService) LagHistory(ctx context.Context, g Group) ([]admincall.L
 	return list(facts.History), err
 }
 
-// AcknowledgeExpired resets a group's counts of expired records, and returns them by topic.
+// AcknowledgeExpired resets a group's counts of expired records, and returns them by topic. A stopped group then raises
+// no alarm until it is used again.
 func (svc *GroupService) AcknowledgeExpired(ctx context.Context, name string) (map[string]int64, error) {
 	d, err := svc.DescribeOffsets(ctx, name)
 	if err != nil {
@@ -334,21 +375,48 @@ func (svc *GroupService) AcknowledgeExpired(ctx context.Context, name string) (m
 	if total < 0 {
 		return nil, fmt.Errorf("cannot count the expired records of group %q: %w", name, cmp.Or(nodes.err, errors.New("a partition has no leader")))
 	}
-	partitions := partitionsByTopic(deleted)
-	for _, topic := range sortedKeys(counts) {
-		// Partition 0 stands for the topic if the group has moved on in all partitions.
-		for some := range slices.Chunk(append(partitions[topic], 0), 1000) {
-			ends := map[int32]int64{}
+	type leaderTopic struct {
+		node  int32
+		topic string
+	}
+	led := map[leaderTopic][]int32{}
+	for p, facts := range nodes.partitions {
+		at := leaderTopic{facts.leader, p.Topic}
+		led[at] = append(led[at], p.Partition)
+	}
+	for at, partitions := range led {
+		for some := range slices.Chunk(partitions, 1000) {
+			starts := map[int32]int64{}
 			for _, i := range some {
-				ends[i] = nodes.partitions[TopicPartition{topic, i}].Retention.To
+				starts[i] = nodes.partitions[TopicPartition{at.topic, i}].LogStart
 			}
-			req := admincall.AcknowledgeRequest{Group: name, Topics: map[string]map[int32]int64{topic: ends}}
-			if _, err := extension.Do(ctx, svc.client.toNode(d.Coordinator), admincall.AcknowledgeExpired, req); err != nil {
-				return nil, fmt.Errorf("cannot acknowledge the expired records of topic %q: %w", topic, err)
+			if err := svc.acknowledge(ctx, at.node, name, at.topic, starts); err != nil {
+				return nil, err
 			}
 		}
 	}
+	// The coordinator comes last, so that its next answer has the result. Partition 0 stands for the topic.
+	topics := map[string]bool{}
+	for topic := range counts {
+		topics[topic] = true
+	}
+	for _, x := range d.Offsets {
+		topics[x.Topic] = true
+	}
+	for _, topic := range sortedKeys(topics) {
+		if err := svc.acknowledge(ctx, d.Coordinator, name, topic, map[int32]int64{0: 0}); err != nil {
+			return nil, err
+		}
+	}
 	return counts, nil
+}
+
+func (svc *GroupService) acknowledge(ctx context.Context, node int32, group, topic string, starts map[int32]int64) error {
+	req := admincall.AcknowledgeRequest{Group: group, Topics: map[string]map[int32]int64{topic: starts}}
+	if _, err := extension.Do(ctx, svc.client.toNode(node), admincall.AcknowledgeExpired, req); err != nil {
+		return fmt.Errorf("cannot acknowledge the expired records of topic %q: %w", topic, err)
+	}
+	return nil
 }
 
 func partitionsByTopic(offsets map[TopicPartition]int64) map[string][]int32 {
@@ -357,73 +425,4 @@ func partitionsByTopic(offsets map[TopicPartition]int64) map[string][]int32 {
 		out[p.Topic] = append(out[p.Topic], p.Partition)
 	}
 	return out
-}
-
-// GroupBacklog is a group with the records that it has not read.
-type GroupBacklog struct {
-	Group
-	// Lag is -1 if it is unknown.
-	Lag int64 `json:"lag"`
-	Unread
-}
-
-// Backlogs is Lags with the records that lag omits. The result is valid even with an error.
-func (svc *OffsetService) Backlogs(ctx context.Context, groups []Group) ([]GroupBacklog, error) {
-	all, rows := make([]GroupBacklog, len(groups)), map[string]*GroupBacklog{}
-	for i, g := range groups {
-		all[i] = GroupBacklog{g, lag.Unknown, Unread{lag.Unknown, lag.Unknown}}
-		rows[g.Name] = &all[i]
-	}
-	err := inChunks(svc.client.Groups.permitted(ctx, acl.Describe, groups...), func(chunk []Group) error {
-		offsets, err := svc.committedByGroup(ctx, chunk)
-		return cmp.Or(err, svc.fillBacklogs(ctx, offsets, rows))
-	})
-	return all, err
-}
-
-func (svc *OffsetService) fillBacklogs(ctx context.Context, offsets groupOffsets, rows map[string]*GroupBacklog) (err error) {
-	topics := map[string]bool{}
-	for _, own := range offsets {
-		for p := range own {
-			topics[p.Topic] = true
-		}
-	}
-	var logs logRanges
-	if len(topics) > 0 {
-		m, _ := svc.client.Metadata(ctx, sortedKeys(topics)...) // without it, the lag is unknown
-		logs = logRanges{m.Topics, svc.client.Records.bounds(ctx, m.Topics, partitionsOf(m.Topics.TopicsSet()))}
-	}
-	deleted, anyDeleted := map[string]map[TopicPartition]int64{}, map[TopicPartition]int64{}
-	for name, own := range offsets {
-		row, read := rows[name], map[string]bool{}
-		var total lag.Total
-		row.Uncommitted, deleted[name] = 0, map[TopicPartition]int64{}
-		for p, o := range own {
-			if logs.deleted(p) {
-				continue
-			}
-			log, ok := logs.bounds[p]
-			if !ok || log.end < 0 {
-				log, err = span{start: -1, end: -1}, fmt.Errorf("partition %s is unavailable", p)
-			}
-			read[p.Topic] = true
-			total.Add(o.offset, o.lagIn(log))
-			if o.offset >= 0 && o.offset < log.start {
-				deleted[name][p], anyDeleted[p] = o.offset, o.offset
-			}
-		}
-		for topic := range read {
-			for i := range logs.topics[topic].Partitions {
-				if o, ok := own[TopicPartition{topic, i}]; !ok || o.offset < 0 {
-					row.addUncommitted(logs.bounds[TopicPartition{topic, i}])
-				}
-			}
-		}
-		row.Lag = total.Records()
-	}
-	nodes := svc.client.Groups.lagFacts(ctx, admincall.LagFactsRequest{Groups: sortedKeys(offsets), Partitions: partitionsByTopic(anyDeleted)}, AllNodes)
-	for name := range offsets {
-		_, rows[name].Expired = nodes.expiredOf(name, deleted[name])
-	}
-	return err
 }

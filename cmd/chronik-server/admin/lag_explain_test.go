@@ -10,6 +10,14 @@ import (
 	"chronik/protocol/must"
 )
 
+func TestBacklogWithoutMetadataIsUnknown(t *testing.T) {
+	offsets := map[TopicPartition]committed{{"t", 0}: {offset: 5, lag: -1}}
+	var logs logRanges
+	if total, err := logs.totalLag(offsets); total != -1 || err == nil || logs.uncommitted(offsets) != -1 {
+		t.Errorf("lag %d (%v), and %d without an offset", total, err, logs.uncommitted(offsets))
+	}
+}
+
 func TestLagRequestsFitTheirLimit(t *testing.T) {
 	const n = 30_000
 	req := admincall.LagFactsRequest{Explain: new("g"), Partitions: map[string][]int32{}}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"chronik/actors/api/admincall"
+	"chronik/protocol/acl"
 	"chronik/protocol/lag"
 )
 
@@ -50,30 +52,56 @@ func (svc *OffsetService) committedByGroup(ctx context.Context, groups []Group) 
 	return out, first
 }
 
-// totals returns each group's lag. The error names an unavailable partition, which makes a lag unknown.
-func (svc *OffsetService) totals(ctx context.Context, groups []Group, offsets groupOffsets) (lags map[string]int64, err error) {
-	var set kadm.TopicsSet
+// logsOf returns the ranges of all partitions of the topics in which the groups have offsets.
+func (svc *OffsetService) logsOf(ctx context.Context, offsets groupOffsets) logRanges {
+	topics := map[string]bool{}
 	for _, own := range offsets {
 		for p := range own {
-			set.Add(p.Topic, p.Partition)
+			topics[p.Topic] = true
 		}
 	}
-	logs := svc.logRanges(ctx, set)
-	lags = map[string]int64{}
-	for _, g := range groups {
-		var total lag.Total
-		for p, o := range offsets[g.Name] {
-			if logs.deleted(p) {
-				continue
-			}
-			total.Add(o.offset, o.lagIn(logs.bounds[p]))
-			if err == nil && logs.bounds[p].end < 0 {
-				err = fmt.Errorf("partition %s is unavailable", p)
+	if len(topics) == 0 {
+		return logRanges{}
+	}
+	m, _ := svc.client.Metadata(ctx, sortedKeys(topics)...) // without it, the lag is unknown
+	return logRanges{m.Topics, svc.client.Records.bounds(ctx, m.Topics, partitionsOf(m.Topics.TopicsSet()))}
+}
+
+// totalLag returns a group's lag. The error names an unavailable partition, which makes the lag unknown.
+func (l logRanges) totalLag(offsets map[TopicPartition]committed) (records int64, err error) {
+	var total lag.Total
+	for p, o := range offsets {
+		if l.deleted(p) {
+			continue
+		}
+		log, ok := l.bounds[p]
+		if !ok || log.end < 0 {
+			log, err = span{start: -1, end: -1}, fmt.Errorf("partition %s is unavailable", p)
+		}
+		total.Add(o.offset, o.lagIn(log))
+	}
+	return total.Records(), err
+}
+
+// uncommitted returns Unread.Uncommitted for a group's offsets.
+func (l logRanges) uncommitted(offsets map[TopicPartition]committed) int64 {
+	var u Unread
+	seen := map[string]bool{}
+	for p := range offsets {
+		if seen[p.Topic] || l.deleted(p) {
+			continue
+		}
+		seen[p.Topic] = true
+		if len(l.topics[p.Topic].Partitions) == 0 {
+			return lag.Unknown
+		}
+		for i := range l.topics[p.Topic].Partitions {
+			if o, ok := offsets[TopicPartition{p.Topic, i}]; !ok || o.offset < 0 {
+				u.addUncommitted(l.bounds[TopicPartition{p.Topic, i}])
 			}
 		}
-		lags[g.Name] = total.Records()
 	}
-	return lags, err
+	return u.Uncommitted
 }
 
 // groupsAtOnce is the number of groups whose offsets are in memory at a time.
@@ -101,20 +129,54 @@ func inChunks(groups []Group, read func([]Group) error) (err error) {
 	return err
 }
 
-// Lags returns each group's total lag, or -1 if unknown. The map is valid even with an error. It sends a few requests for
+// GroupBacklog is a group with its unread records, in the topics that the user may describe.
+type GroupBacklog struct {
+	Group
+	// Lag is -1 if it is unknown.
+	Lag int64 `json:"lag"`
+	Unread
+}
+
+// UnknownBacklog returns a group without its figures.
+func UnknownBacklog(g Group) GroupBacklog {
+	return GroupBacklog{g, lag.Unknown, Unread{lag.Unknown, lag.Unknown}}
+}
+
+// Backlogs returns a row for each group, in order. The result is valid even with an error. It sends a few requests for
 // many groups, whereas describing them would need several per group.
-func (svc *OffsetService) Lags(ctx context.Context, groups []Group) (map[string]int64, error) {
-	all := map[string]int64{}
-	for _, g := range groups {
-		all[g.Name] = lag.Unknown
+func (svc *OffsetService) Backlogs(ctx context.Context, groups []Group) ([]GroupBacklog, error) {
+	all, rows := make([]GroupBacklog, len(groups)), map[string]*GroupBacklog{}
+	for i, g := range groups {
+		all[i] = UnknownBacklog(g)
+		rows[g.Name] = &all[i]
 	}
-	err := inChunks(groups, func(chunk []Group) error {
+	err := inChunks(svc.client.Groups.permitted(ctx, acl.Describe, groups...), func(chunk []Group) error {
 		offsets, err := svc.committedByGroup(ctx, chunk)
-		lags, unavailable := svc.totals(ctx, chunk, offsets)
-		maps.Copy(all, lags)
-		return cmp.Or(err, unavailable)
+		return cmp.Or(err, svc.fillBacklogs(ctx, offsets, rows))
 	})
 	return all, err
+}
+
+func (svc *OffsetService) fillBacklogs(ctx context.Context, offsets groupOffsets, rows map[string]*GroupBacklog) (err error) {
+	logs := svc.logsOf(ctx, offsets)
+	deleted, anyDeleted := map[string]map[TopicPartition]int64{}, map[TopicPartition]int64{}
+	for name, own := range offsets {
+		total, unavailable := logs.totalLag(own)
+		err = cmp.Or(err, unavailable)
+		rows[name].Lag, rows[name].Uncommitted = total, logs.uncommitted(own)
+		deleted[name] = map[TopicPartition]int64{}
+		for p, o := range own {
+			if o.offset >= 0 && o.offset < logs.bounds[p].start {
+				deleted[name][p], anyDeleted[p] = o.offset, o.offset
+			}
+		}
+	}
+	req := admincall.LagFactsRequest{Groups: sortedKeys(offsets), Partitions: partitionsByTopic(anyDeleted)}
+	nodes := svc.client.Groups.lagFacts(ctx, req, AllNodes)
+	for name := range offsets {
+		_, rows[name].Expired = nodes.expiredOf(name, deleted[name])
+	}
+	return err
 }
 
 // TopicConsumer is a group's use of one topic. Unknown numbers are -1.
@@ -143,12 +205,13 @@ func (svc *OffsetService) topicConsumers(ctx context.Context, topic string, grou
 	for _, own := range offsets {
 		maps.DeleteFunc(own, func(p TopicPartition, _ committed) bool { return p.Topic != topic })
 	}
-	lags, unavailable := svc.totals(ctx, groups, offsets)
+	logs := svc.logsOf(ctx, offsets)
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
 	all, errs := make([]TopicConsumer, len(groups)), make([]error, len(groups))
 	parallel(len(groups), concurrency, func(i int) {
-		all[i] = TopicConsumer{Group: groups[i], Lag: lags[groups[i].Name]}
+		all[i].Group = groups[i]
+		all[i].Lag, errs[i] = logs.totalLag(offsets[groups[i].Name])
 		if groups[i].State == "Empty" {
 			return
 		}
@@ -163,5 +226,5 @@ func (svc *OffsetService) topicConsumers(ctx context.Context, topic string, grou
 		}
 	})
 	all = slices.DeleteFunc(all, func(g TopicConsumer) bool { return g.MemberCount <= 0 && len(offsets[g.Name]) == 0 })
-	return all, cmp.Or(err, unavailable, cmp.Or(errs...))
+	return all, cmp.Or(err, cmp.Or(errs...))
 }

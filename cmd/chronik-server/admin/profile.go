@@ -102,10 +102,10 @@ func firstRows[T any](rows []T) []T { return list(rows[:min(len(rows), profileRo
 
 // Workload has the first topics that a user may describe, and the groups with the most lag. Unknown figures are -1.
 type Workload struct {
-	Topics     []TopicLoad `json:"topics"`
-	TopicCount int         `json:"topic_count"`
-	Consumers  []GroupLoad `json:"consumer_groups"`
-	GroupCount int         `json:"consumer_group_count"`
+	Topics     []TopicLoad    `json:"topics"`
+	TopicCount int            `json:"topic_count"`
+	Consumers  []GroupBacklog `json:"consumer_groups"`
+	GroupCount int            `json:"consumer_group_count"`
 }
 
 // TopicLoad is a topic's size and the rate at which it is produced to.
@@ -116,23 +116,15 @@ type TopicLoad struct {
 	BytesPerSecond int64  `json:"bytes_per_second"`
 }
 
-// GroupLoad is a group with its lag in the topics that the user may describe.
-type GroupLoad struct {
-	Group
-	Lag int64 `json:"lag"`
-}
-
 // Workload takes a second to measure rates. The result is valid even with an error, which says what is missing.
 func (svc *UserService) Workload(ctx context.Context) (Workload, error) {
 	var w Workload
 	errTopics := svc.addTopics(ctx, &w)
 	groups, errGroups := svc.client.Groups.List(ctx)
 	groups = svc.client.Groups.permitted(ctx, acl.Describe, groups...) // Describe on the cluster lists them all
-	lags, errLags := svc.client.Offsets.Lags(ctx, groups)
-	for _, g := range groups {
-		w.Consumers = append(w.Consumers, GroupLoad{g, lags[g.Name]})
-	}
-	slices.SortStableFunc(w.Consumers, func(a, b GroupLoad) int { return WorstFirst(a.Lag, b.Lag, errLags != nil) })
+	backlogs, errLags := svc.client.Offsets.Backlogs(ctx, groups)
+	w.Consumers = backlogs
+	slices.SortStableFunc(w.Consumers, func(a, b GroupBacklog) int { return WorstFirst(a.Lag, b.Lag, errLags != nil) })
 	w.Consumers, w.GroupCount = firstRows(w.Consumers), len(groups)
 	if errGroups != nil {
 		w.GroupCount = -1

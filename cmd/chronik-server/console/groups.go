@@ -10,11 +10,9 @@ import (
 	"chronik/cmd/chronik-server/admin"
 )
 
-type groupRow struct {
-	admin.Group
-	// Lag is -1 if it is unknown.
-	Lag int64 `json:"lag"`
-}
+type groupRow admin.GroupBacklog
+
+func unmeasured(g admin.Group) groupRow { return groupRow(admin.UnknownBacklog(g)) }
 
 // groups returns the groups of the nodes that answer.
 func (c *call) groups() ([]admin.Group, error) {
@@ -50,7 +48,7 @@ func (c *call) listGroups() (out list[groupRow], err error) {
 	}
 	var all []groupRow
 	for _, g := range groups {
-		all = append(all, groupRow{g, -1})
+		all = append(all, unmeasured(g))
 	}
 	byLag := c.sortField() == "lag"
 	if byLag {
@@ -70,9 +68,9 @@ func (c *call) addLag(rows []groupRow) error {
 	for _, row := range rows {
 		groups = append(groups, row.Group)
 	}
-	lags, err := c.admin.Offsets.Lags(c.ctx, groups)
+	backlogs, err := c.admin.Offsets.Backlogs(c.ctx, groups)
 	for i := range rows {
-		rows[i].Lag = lags[rows[i].Name]
+		rows[i] = groupRow(backlogs[i])
 	}
 	return err
 }

@@ -31,8 +31,6 @@ type inspection struct {
 	History bool `json:"history,omitempty"`
 	// Actors asks for the busiest actors (actors.go). If it is set, all other fields are ignored.
 	Actors bool `json:"actors,omitempty"`
-	// Group names the group whose lag over time is wanted.
-	Group *string `json:"group,omitempty"`
 	// Traffic names the topics whose counters are wanted.
 	Traffic []string `json:"traffic,omitempty"`
 	// Topic and Partitions name the replicas to describe.
@@ -48,7 +46,6 @@ type findings struct {
 	Clients   []connectedClient       `json:"clients,omitempty"`
 	Latency   []stages                `json:"latency,omitempty"`
 	History   []period                `json:"history,omitempty"`
-	Lag       []lagPoint              `json:"lag,omitempty"`
 	Actors    []busyActor             `json:"actors,omitempty"`
 	Mailboxes map[string]*mailbox     `json:"mailboxes,omitempty"`
 	// Unlisted is how many connections Clients leaves out.
@@ -174,9 +171,6 @@ func (in *inspector) answer(q inspection) findings {
 	}
 	if q.History {
 		f.History = in.history.all(in.reading())
-	}
-	if q.Group != nil {
-		f.Lag = in.lagTrend(*q.Group)
 	}
 	if q.Latency {
 		f.Latency = in.sample()

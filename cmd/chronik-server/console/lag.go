@@ -6,10 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
-
 	"chronik/actors/api/admincall"
-	"chronik/actors/message"
 	"chronik/cmd/chronik-server/admin"
 )
 
@@ -23,34 +20,14 @@ type lagView struct {
 	partial
 }
 
-func (in *inspector) lagTrend(group string) (points []lagPoint) {
-	monitor, system := in.node.LagMonitor.Load(), in.node.Runtime.System
-	if monitor == nil {
-		return nil
-	}
-	future := actor.NewFuture(system, partTimeout/2)
-	system.Root.Send(monitor, &message.DescribeLag{ReplyTo: message.ReplyTo{PID: future.PID()}, Group: group})
-	answer, _ := future.Result()
-	if r, ok := answer.(*message.DescribeLagReply); ok {
-		for _, s := range r.Samples {
-			points = append(points, lagPoint{TimeMs: time.Now().Add(-s.Age).UnixMilli(), Lag: s.Records})
-		}
-	}
-	return points
-}
-
 func (c *call) groupLag() (lagView, error) {
 	g, err := c.admin.Groups.Find(c.ctx, c.query("id"))
 	if err != nil {
 		return lagView{}, err
 	}
-	if !c.rights().describeCluster() { // which the inspector needs
-		history, err := c.admin.Groups.LagHistory(c.ctx, g)
-		c.noteMissing("earlier lag", err)
-		return lagView{history, c.partial()}, nil
-	}
-	found := c.inspect("earlier lag", []int32{g.Coordinator}, inspection{Group: &g.Name})
-	return lagView{nonNil(found[g.Coordinator].Lag), c.partial()}, nil
+	history, err := c.admin.Groups.LagHistory(c.ctx, g)
+	c.noteMissing("earlier lag", err)
+	return lagView{history, c.partial()}, nil
 }
 
 // addLagSeconds sets each partition's time lag from its first unconsumed record, within the memory for reading records.

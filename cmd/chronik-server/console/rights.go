@@ -104,7 +104,7 @@ func (c *call) listOwnGroups() (out list[groupRow], err error) {
 	r := c.rights()
 	for _, g := range groups {
 		if r.allow(acl.Describe, acl.Group, g.Name) {
-			all = append(all, groupRow{g, -1})
+			all = append(all, unmeasured(g))
 		}
 	}
 	err = c.addLag(all)

@@ -38,7 +38,7 @@ var (
 	AcknowledgeExpired = Safe{
 		Name:    "acknowledge-expired",
 		Command: "group acknowledge {GROUP}",
-		When:    "Records expired before a group read them, and the loss is handled.",
+		When:    "A loss of unread records is handled, or their group has stopped for good.",
 	}
 	ResetGroup = Safe{
 		Name:    "reset-group",

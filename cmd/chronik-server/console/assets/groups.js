@@ -15,6 +15,11 @@ export const groupColumns = [
   ['Type', g => g.type, 'optional', 'type'],
 ];
 
+/** A group's lag, with the unread records that it omits. */
+export const backlog = g => [count(g.lag),
+  g.uncommitted > 0 && h('div', badge(`${count(g.uncommitted)} without an offset`, 'warning')),
+  g.expired > 0 && h('div', badge(`${count(g.expired)} expired`, 'warning'))];
+
 export function consumersTab(view, topic) {
   return listing(view, `${topicPath(topic)}/consumers`, [
     ...groupColumns,
@@ -27,7 +32,7 @@ export function groupsPage(view) {
   return [heading('Groups', searchBox(view, 'Search groups')), listing(view, '/groups', [
     ...groupColumns,
     ['Coordinator', g => `node ${g.coordinator}`, 'optional', 'coordinator'],
-    ['Lag', g => count(g.lag), 'number', 'lag'],
+    ['Lag', backlog, 'number', 'lag'],
   ], () => 'No groups yet. One appears when a consumer joins it or commits an offset.'), visibleOnly()];
 }
 

@@ -1,7 +1,7 @@
 // What `user whoami` tells. It is the opening page of users who may not describe the cluster.
 
 import {session} from './api.js';
-import {groupColumns} from './groups.js';
+import {backlog, groupColumns} from './groups.js';
 import {stuckNotices} from './retries.js';
 import {may} from './rights.js';
 import {createButton, topicTable} from './topics.js';
@@ -55,7 +55,7 @@ export function memberPage(view) {
     live(view, '/topics', () => ({}), data => card('Your topics',
       topics(data.items.slice(0, shown), 'There is no topic that you may see.'), more('/topics', {}, data.total))),
     may('DESCRIBE', 'some_group') && live(view, '/whoami/groups', () => ({}), data => card('Your consumer groups',
-      table([...groupColumns, ['Lag', g => count(g.lag), 'number']], data.items.slice(0, shown),
+      table([...groupColumns, ['Lag', backlog, 'number']], data.items.slice(0, shown),
         data.missing.length > 0 ? 'None on the nodes that answered.' : 'There is no group that you may see.'),
       more('/groups', {sort: '-lag'}, data.total)), 15000),
     live(view, '/whoami', () => ({}), me => {

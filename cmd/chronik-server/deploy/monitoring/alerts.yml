@@ -95,7 +95,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} records of {{ $labels.topic }} expired before group {{ $labels.group }} read them"
-          description: The alert ends with chronik-server group acknowledge, or after seven days.
+          description: Run chronik-server group acknowledge once the loss is handled, or delete the group if it is no longer used.
       - alert: ChronikConsumerNearRetention
         expr: chronik_group_topic_expiring_records > 0
         for: 2m
@@ -103,7 +103,7 @@ groups:
           severity: warning
         annotations:
           summary: "Retention will soon delete records of {{ $labels.topic }} that group {{ $labels.group }} has not read"
-          description: Raise the topic's retention. Run chronik-server group why for the cause and the next step.
+          description: Raise the topic's retention, and run chronik-server group why. If the group has stopped for good, delete it or run chronik-server group acknowledge.
       - alert: ChronikPartitionsUnassigned
         expr: chronik_group_topic_unassigned_partitions > 0
         for: 10m

@@ -67,8 +67,12 @@ func (v identityView) print(s *term.Sheet) {
 	printSection(s, v.Topics, v.TopicCount, []string{"TOPIC", "PARTITIONS", "SIZE", "PRODUCED/S"}, func(t admin.TopicLoad) []string {
 		return []string{t.Name, strconv.Itoa(t.PartitionCount), term.SizeText(t.SizeBytes), term.SizeText(t.BytesPerSecond)}
 	})
-	printSection(s, v.Consumers, v.GroupCount, []string{"GROUP", "TYPE", "STATE", "LAG"}, func(g admin.GroupLoad) []string {
-		return []string{g.Name, g.Type, g.State, term.CountText(g.Lag)}
+	printSection(s, v.Consumers, v.GroupCount, []string{"GROUP", "TYPE", "STATE", "LAG"}, func(g admin.GroupBacklog) []string {
+		lag := term.CountText(g.Lag)
+		if more := g.Summary(); more != "" {
+			lag += "; also " + more
+		}
+		return []string{g.Name, g.Type, g.State, lag}
 	})
 	printSection(s, v.DeadLetters, len(v.Queues), []string{"GROUP", "DEAD-LETTER TOPIC", "RECORDS"}, func(l admin.GroupLetters) []string {
 		return []string{l.Group, l.Topic, term.CountText(l.Records)}

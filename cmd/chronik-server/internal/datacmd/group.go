@@ -77,7 +77,7 @@ func groupWhy(r *command.Run) error {
 	} else {
 		return err
 	}
-	g, err := explainGroup(r, r.Client.Groups.Describe)
+	g, err := explainGroup(r)
 	switch {
 	case err == nil:
 		f.Delayed, f.Stuck, f.Why = delayedTopics(g), g.Stuck, (*explanation)(g.Why)

@@ -72,7 +72,7 @@ func Group() command.Command {
 			},
 			{
 				Name: "acknowledge", Args: "GROUP", Run: acknowledgeExpired, Complete: command.GroupNames,
-				Summary: "reset the count of records that expired unread, which ends its alert",
+				Summary: "reset the count of records that expired unread, and end a stopped group's alerts",
 				Example: "billing",
 			},
 			command.ConfigCommands("config", "show and change the configs of groups", admin.GroupConfigs, command.GroupNames,
@@ -107,9 +107,9 @@ func listGroups(r *command.Run) error {
 		r.Note("the lag of some groups is unknown: %v", unknown)
 	}
 	return cmp.Or(err, r.Show(rows, func(s *term.Sheet) {
-		s.Row("GROUP", "TYPE", "STATE", "COORDINATOR", "LAG", "ALSO UNREAD")
+		s.Row("GROUP", "TYPE", "STATE", "COORDINATOR", "LAG", "NOT IN LAG")
 		for _, g := range rows {
-			s.Row(g.Name, g.Type, g.State, g.Coordinator, term.CountText(g.Lag), unreadText(g.Unread))
+			s.Row(g.Name, g.Type, g.State, g.Coordinator, term.CountText(g.Lag), g.Summary())
 		}
 	}))
 }
@@ -119,7 +119,7 @@ func lagText(g *admin.GroupDescription) string {
 	if g.Lag >= 0 {
 		text = term.Plural(int(g.Lag), "record") + ", " + ageText(g.LagSeconds)
 	}
-	if more := unreadText(g.Why.Unread); more != "" {
+	if more := g.Why.Summary(); more != "" {
 		text += "; also " + more
 	}
 	return text
@@ -146,7 +146,7 @@ func partitionsText(parts []admin.TopicPartition) string {
 }
 
 func describeGroup(r *command.Run) error {
-	g, err := explainGroup(r, r.Client.Groups.Describe)
+	g, err := explainGroup(r)
 	if err != nil {
 		return err
 	}

@@ -18,9 +18,9 @@ import (
 )
 
 // explainGroup describes a group, and says why it is behind.
-func explainGroup(r *command.Run, describe func(context.Context, string) (*admin.GroupDescription, error)) (*admin.GroupDescription, error) {
+func explainGroup(r *command.Run) (*admin.GroupDescription, error) {
 	g, err := command.Query(r, func(ctx context.Context) (*admin.GroupDescription, error) {
-		g, err := describe(ctx, r.CLI.Args().First())
+		g, err := r.Client.Groups.Describe(ctx, r.CLI.Args().First())
 		if err == nil {
 			r.Client.Groups.Explain(ctx, g)
 		}
@@ -67,18 +67,6 @@ func printHistory(s *term.Sheet, e *admin.Explanation) {
 	s.Line("earlier lag: %s", strings.Join(points, ", "))
 }
 
-// unreadText lists the records that a lag omits. It is empty if there are none.
-func unreadText(u admin.Unread) string {
-	var parts []string
-	if u.Uncommitted > 0 {
-		parts = append(parts, fmt.Sprintf("%d without an offset", u.Uncommitted))
-	}
-	if u.Expired > 0 {
-		parts = append(parts, fmt.Sprintf("%d expired", u.Expired))
-	}
-	return strings.Join(parts, ", ")
-}
-
 func acknowledgeExpired(r *command.Run) error {
 	name := r.CLI.Args().First()
 	counts, err := command.Query(r, func(ctx context.Context) (map[string]int64, error) {
@@ -92,7 +80,7 @@ func acknowledgeExpired(r *command.Run) error {
 		Expired map[string]int64 `json:"expired"`
 	}{name, counts}, func(s *term.Sheet) {
 		if len(counts) == 0 {
-			s.Line("group %s has no expired records to acknowledge", name)
+			s.Line("acknowledged group %s, which has no expired records", name)
 		}
 		for _, topic := range slices.Sorted(maps.Keys(counts)) {
 			s.Line("acknowledged %s of topic %s", term.Plural(counts[topic], "expired record"), topic)

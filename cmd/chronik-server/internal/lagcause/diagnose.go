@@ -12,6 +12,7 @@ import (
 	"chronik/actors/node/health/remedy"
 	"chronik/cmd/chronik-server/internal/term"
 	"chronik/protocol/config"
+	"chronik/protocol/lag"
 )
 
 // Cause names a finding.
@@ -43,6 +44,7 @@ const (
 const (
 	Expired  Cause = "expired"
 	Expiring Cause = "expiring"
+	Deleted  Cause = "deleted"
 )
 
 const (
@@ -51,8 +53,6 @@ const (
 	// silentFor is how long a member may go without a fetch, and stalledFor without a commit.
 	silentFor  = 30 * time.Second
 	stalledFor = time.Minute
-	// manyJoins is how many starts at one offset show a crash loop.
-	manyJoins = 3
 )
 
 // Finding is one line about a group, with the next step.
@@ -91,7 +91,7 @@ func Diagnose(f Facts) []Finding {
 			break
 		}
 	}
-	for _, loss := range []*Finding{d.expired(), d.expiring()} {
+	for _, loss := range []*Finding{d.expired(), d.deleted(), d.expiring()} {
 		if loss != nil {
 			all = append(all, *loss)
 		}
@@ -134,7 +134,7 @@ func unread(all []*Partition) string {
 	for _, p := range all {
 		n += p.Unread
 	}
-	return term.Plural(n, "record")
+	return term.Plural(n, "unread record")
 }
 
 // owner returns a member of the partition that matches, or nil.
@@ -183,6 +183,8 @@ func (d *diagnosis) caughtUp() *Finding {
 	switch {
 	case len(d.behind) > 0:
 		return nil
+	case d.Incomplete:
+		return found(Unknown, "unknown: the partitions of the group's topics cannot be listed").advise("ask again")
 	case len(d.Partitions) == 0:
 		return found(Unknown, "unknown: the group has no offsets or subscriptions in topics that you may describe")
 	}
@@ -190,7 +192,7 @@ func (d *diagnosis) caughtUp() *Finding {
 }
 
 func (d *diagnosis) restarting() *Finding {
-	stuck := where(d.behind, func(p *Partition) bool { return p.Joins >= manyJoins && p.Joins > len(d.Members) })
+	stuck := where(d.behind, func(p *Partition) bool { return p.Joins >= lag.ManyJoins && p.Joins > len(d.Members) })
 	if len(stuck) == 0 {
 		return nil
 	}
@@ -201,12 +203,14 @@ func (d *diagnosis) restarting() *Finding {
 }
 
 func (d *diagnosis) noMembers() *Finding {
-	advancing := d.Consumed[d.behind[0].Topic] > 0 && d.behind[0].Stalled == 0 // some consumers commit without joining
-	if len(d.Members) > 0 || advancing {
+	if len(d.Members) > 0 || d.CommitInterval > 0 {
 		return nil
 	}
-	return found(NoMembers, "the group has no members, and has not read %s", unread(d.behind)).advise("start its consumers")
+	return found(NoMembers, "the group has no members, and has %s", unread(d.behind)).advise("start its consumers")
 }
+
+// ordinaryLag returns the lag in time that the group's commit interval explains.
+func (d *diagnosis) ordinaryLag() time.Duration { return Recent + d.CommitInterval }
 
 func (d *diagnosis) rebalancing() *Finding {
 	if !slices.Contains([]string{"PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "NotReady"}, d.State) {
@@ -225,7 +229,7 @@ func (d *diagnosis) unassigned() *Finding {
 		return nil
 	}
 	if subscribed := where(ownerless, func(p *Partition) bool { return p.Subscribed }); len(subscribed) > 0 {
-		return found(Unassigned, "no member is assigned %s, with %s unread", names(subscribed), unread(subscribed)).
+		return found(Unassigned, "no member is assigned %s, with %s", names(subscribed), unread(subscribed)).
 			advise("restart one consumer, so that the group rebalances; some clients do not notice new partitions")
 	}
 	if len(ownerless) < len(d.behind) { // an old topic must not hide why the others are behind
@@ -290,7 +294,8 @@ func (d *diagnosis) notFetching() *Finding {
 
 func (d *diagnosis) stalled() *Finding {
 	// A single offset may be a transaction marker, which consumers need not commit.
-	stuck := where(d.behind, func(p *Partition) bool { return p.Stalled >= stalledFor && p.Offset >= 0 && p.Unread > 1 })
+	limit := stalledFor + d.CommitInterval
+	stuck := where(d.behind, func(p *Partition) bool { return p.Stalled >= limit && p.Offset >= 0 && p.Unread > 1 })
 	if len(stuck) == 0 {
 		return nil
 	}
@@ -304,14 +309,14 @@ func (d *diagnosis) noOffset() *Finding {
 	if len(missing) == 0 {
 		return nil
 	}
-	return found(NoOffset, "the group has no offset in %s, so it is unknown whether it has read %s", names(missing), unread(missing)).
+	return found(NoOffset, "the group has no offset in %s, so it may have %s", names(missing), unread(missing)).
 		advise("see whether its consumers commit; with auto.offset.reset=latest they skip what was there before them")
 }
 
 func (d *diagnosis) unknown() *Finding {
 	switch {
-	case !slices.ContainsFunc(d.behind, func(p *Partition) bool { return p.Age < 0 || p.Age > Recent }):
-		return found(KeepingUp, "the group keeps up: its oldest unread record is under %v old", Recent)
+	case !slices.ContainsFunc(d.behind, func(p *Partition) bool { return p.Age < 0 || p.Age > d.ordinaryLag() }):
+		return found(KeepingUp, "the group keeps up: its oldest unread record is under %v old", d.ordinaryLag().Round(time.Second))
 	case d.Measured:
 		return found(Unknown, "unknown: the group has not been measured for long enough").advise("ask again in a minute")
 	}
@@ -331,6 +336,20 @@ func (d *diagnosis) expired() *Finding {
 		advise("recover them from their source or a backup, if they matter; then run %s", remedy.AcknowledgeExpired.With(d.Group))
 }
 
+func (d *diagnosis) deleted() *Finding {
+	passed := d.all(func(p *Partition) bool { return p.Deleted > 0 })
+	if len(passed) == 0 {
+		return nil
+	}
+	var total int64
+	for _, p := range passed {
+		total += p.Deleted
+	}
+	return found(Deleted, "retention or a trim (it is unknown which) deleted %s of %s before the group committed them",
+		term.Plural(total, "offset"), names(passed)).
+		advise("recover the records from their source or a backup, if they matter")
+}
+
 func (d *diagnosis) expiring() *Finding {
 	due := d.all(func(p *Partition) bool { return p.Expiring > 0 })
 	if len(due) == 0 {
@@ -340,6 +359,10 @@ func (d *diagnosis) expiring() *Finding {
 	for _, p := range due {
 		total += p.Expiring
 	}
-	return found(Expiring, "retention will soon delete %s of %s", term.Plural(total, "unread record"), names(due)).
-		advise("raise the topic's retention.ms or retention.bytes until the group has caught up")
+	f := found(Expiring, "retention will soon delete %s of %s", term.Plural(total, "unread record"), names(due))
+	const raise = "raise the topic's retention.ms or retention.bytes until the group has caught up"
+	if len(d.Members) == 0 && d.CommitInterval == 0 {
+		return f.advise("%s; if it has stopped for good, delete it or run %s", raise, remedy.AcknowledgeExpired.With(d.Group))
+	}
+	return f.advise(raise)
 }

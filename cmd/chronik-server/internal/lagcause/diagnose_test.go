@@ -33,6 +33,13 @@ func TestDiagnose(t *testing.T) {
 			"reads 20 records/s of t, and producers write 10; it catches up in about 1m40s"},
 		"losing": {func(f *Facts, p *Partition) { f.Consumed["t"], p.Produced, p.Retention = 5, 10, time.Hour },
 			"retention.ms deletes unread records in about 1h58m"},
+		"below the log start": {func(_ *Facts, p *Partition) { p.Unread, p.Deleted = 0, 7 }, "[{deleted retention or a trim (it is unknown which) deleted 7 offsets"},
+		"no metadata":         {func(f *Facts, p *Partition) { p.Unread, f.Incomplete = 0, true }, "[{unknown "},
+		"just stopped":        {func(f *Facts, p *Partition) { f.Members, p.Owners, f.Consumed["t"] = nil, nil, 20 }, "{no_members "},
+		"between two checkpoints": {func(f *Facts, p *Partition) {
+			f.Members, f.CommitInterval, f.Consumed["t"] = nil, time.Minute, 20
+			p.Owners, p.Stalled, p.Produced = nil, time.Minute, 20
+		}, "{keeping_up "},
 		"even": {func(f *Facts, p *Partition) { f.Consumed["t"], p.Produced = 10, 10 }, "it does not catch up"},
 	} {
 		f := Facts{Group: "g", State: "Stable", Measured: true, Members: []Member{{Assigned: 1}}, Consumed: map[string]float64{},

@@ -14,6 +14,10 @@ type Facts struct {
 	Expired map[string]int64
 	// Consumed is in offsets per second, by topic. A topic is absent if its rate is unknown.
 	Consumed map[string]float64
+	// CommitInterval is 0 unless consumers keep committing without joining the group, as Flink's do.
+	CommitInterval time.Duration
+	// Incomplete is set if Partitions may lack some partitions of the group's topics.
+	Incomplete bool
 	// Measured is false if the cluster has no facts beyond those of Kafka's API.
 	Measured bool
 }
@@ -44,6 +48,7 @@ type Partition struct {
 	Subscribed bool
 	BeyondEnd  bool
 	Expiring   int64 // unread records that retention will delete soon
+	Deleted    int64 // offsets that were deleted before the group committed them, and that Facts.Expired omits
 	Retention  time.Duration
 	// Stalled is a lower bound on how long the group has stayed at Next, and Joins counts the consumers that started meanwhile.
 	Stalled     time.Duration

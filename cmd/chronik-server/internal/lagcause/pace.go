@@ -57,9 +57,9 @@ func (d *diagnosis) pace() *Finding {
 	rates := fmt.Sprintf("reads %s records/s of %s, and producers write %s", rate(f.consumed), f.topic, rate(f.produced))
 	backlog := seconds(float64(f.lag) / f.consumed)
 	switch {
-	case backlog <= Recent && slices.ContainsFunc(d.behind, func(p *Partition) bool { return p.Offset < 0 }):
+	case backlog <= d.ordinaryLag() && slices.ContainsFunc(d.behind, func(p *Partition) bool { return p.Offset < 0 }):
 		return nil
-	case backlog <= Recent:
+	case backlog <= d.ordinaryLag():
 		return found(KeepingUp, "the group keeps up: it %s", rates)
 	case f.consumed > f.produced*(1+margin):
 		return found(CatchingUp, "the group %s; it catches up in about %s", rates, term.Roughly(seconds(float64(f.lag)/(f.consumed-f.produced))))
@@ -86,8 +86,8 @@ func (f *flow) hot() bool {
 	return others > 0 && 5*f.worst.Unread >= 4*f.lag && f.worst.Produced*others > 3*(f.produced-f.worst.Produced)
 }
 
-// outlook says when retention.ms reaches a group that does not catch up. Its oldest unread record ages by the share
-// of new records that it does not manage.
+// outlook says when retention.ms reaches a group that does not catch up. Each second, its oldest unread record gets
+// 1 - consumed/produced seconds older.
 func (f *flow) outlook() string {
 	p := f.worst
 	if f.consumed >= f.produced*(1-margin) || p.Retention <= 0 || p.Produced <= 0 {

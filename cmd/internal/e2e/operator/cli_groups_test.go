@@ -31,7 +31,7 @@ func cliGroups(c e2e.CommandLine) {
 		g.Offsets[0].Offset != 2 {
 		c.Errorf("describe: %+v", g)
 	}
-	if out := c.Run("group why readers"); !strings.Contains(out, "why: the group has no members, and has not read 3 records") {
+	if out := c.Run("group why readers"); !strings.Contains(out, "why: the group has no members, and has 3 unread records") {
 		c.Errorf("why: %s", out)
 	}
 	if all := e2e.Decoded[[]admin.GroupBacklog](c, "group list"); !slices.ContainsFunc(all, func(g admin.GroupBacklog) bool {

@@ -5,6 +5,7 @@ package operator
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -17,9 +18,11 @@ import (
 
 	"chronik/actors/actortest/pki"
 	"chronik/actors/actortest/suite"
+	"chronik/actors/api/admincall"
 	"chronik/actors/node/health/remedy"
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/internal/e2e"
+	"chronik/protocol/extension"
 )
 
 var lagFlags = []string{"--override", "group.initial.rebalance.delay.ms=0", "--override", "offsets.topic.num.partitions=1",
@@ -143,6 +146,18 @@ func (c lagCase) alarms(n *e2e.Node, metric string, value int, finding string) {
 	}
 }
 
+// isQuiet checks that a group has no alarm about retention.
+func (c lagCase) isQuiet(n *e2e.Node, group string) {
+	c.Helper()
+	page, err := n.Get("/metrics")
+	c.Must(err)
+	for _, metric := range []string{"expired_records", "expiring_records"} {
+		if series := fmt.Sprintf("%s{group=%q", metric, group); strings.Contains(page, series) {
+			c.Errorf("a false alarm: %s", series)
+		}
+	}
+}
+
 // lagCases each bring a group into a state, and return the check. All run at once, since lag is measured only every 15 seconds.
 var lagCases = []struct {
 	name, options string
@@ -152,7 +167,7 @@ var lagCases = []struct {
 		c.write(0, 100, 0)
 		c.consume(c.member(), 10)
 		c.Run("topic trim trimmed --all --yes")
-		return func() { c.says("caught_up") }
+		return func() { c.says("deleted", "deleted 90 offsets of trimmed-0") }
 	}},
 	{"markers", "--partitions 1", func(c lagCase, _ *e2e.Node) func() {
 		cl := c.Client(kgo.TransactionalID("done"))
@@ -164,20 +179,6 @@ var lagCases = []struct {
 		c.expire()
 		return func() { c.says("caught_up") }
 	}},
-	{"abandoned", "--partitions 1", func(c lagCase, n *e2e.Node) func() {
-		c.write(0, 30, time.Minute)
-		cl := c.member()
-		c.consume(cl, 10)
-		cl.Close()
-		c.says("no_members", "has not read 20 records", "start its consumers")
-		c.expire()
-		return func() {
-			e2e.AwaitSeries(c, n, `chronik_group_topic_expired_lag_records\{group="abandoned",topic="abandoned"\} 20$`)
-			c.says("expired", "20 records of abandoned expired")
-			c.Prints("acknowledged 20 expired records of topic abandoned\n", "group acknowledge abandoned")
-			c.says("caught_up")
-		}
-	}},
 	{"grown", "--partitions 2", func(c lagCase, n *e2e.Node) func() {
 		c.write(0, 500, 0)
 		c.consume(c.member(kgo.MetadataMinAge(time.Hour), kgo.MetadataMaxAge(time.Hour)), 500)
@@ -185,10 +186,10 @@ var lagCases = []struct {
 		c.Must(err)
 		c.Pipe(strings.Repeat("x\n", 500), "topic produce grown --partition 3")
 		return func() {
-			if why := c.says("unassigned", "no member is assigned grown-3, with 500 records unread"); why.Uncommitted != 500 {
+			if why := c.says("unassigned", "no member is assigned grown-3, with 500 unread records"); why.Uncommitted != 500 {
 				c.Errorf("%+v", why)
 			}
-			c.alarms(n, "unassigned_partitions", 1, "is assigned some partitions of topic grown")
+			c.alarms(n, "unassigned_partitions", 1, "no consumer in 1 partition of topic grown")
 			if out := c.Run("group list"); !strings.Contains(out, "500 without an offset") {
 				c.Error(out)
 			}
@@ -200,7 +201,7 @@ var lagCases = []struct {
 		c.consume(cl, 10)
 		return func() {
 			c.says("not_fetching", `client "hung" on 127.0.0.1 sends heartbeats, but has not fetched`, "will soon delete 1000 unread records")
-			c.alarms(n, "expiring_records", 1000, "will soon delete records of topic hung")
+			c.alarms(n, "expiring_records", 1000, "will soon delete 1000 unread records of topic hung")
 			c.expire()
 			c.alarms(n, "expired_records", 1000, "records of topic hung expired")
 			cl.Close()
@@ -209,18 +210,35 @@ var lagCases = []struct {
 			c.says("expired", "1000 records of hung expired")
 		}
 	}},
+	// The check of "abandoned" follows that of "hung", which takes several measurements.
+	{"abandoned", "--partitions 1", func(c lagCase, n *e2e.Node) func() {
+		c.write(0, 30, time.Minute)
+		cl := c.member()
+		c.consume(cl, 10)
+		cl.Close()
+		c.says("no_members", "has 20 unread records", "start its consumers")
+		c.expire()
+		c.Warns("from their start", "topic add-partitions abandoned 1") // it rewrites the group's offsets
+		return func() {
+			e2e.AwaitSeries(c, n, `chronik_group_topic_behind_log_start_records\{group="abandoned",topic="abandoned"\} 20$`)
+			c.says("expired", "20 records of abandoned expired")
+			c.isQuiet(n, c.name)
+			c.Prints("acknowledged 20 expired records of topic abandoned\n", "group acknowledge abandoned")
+			c.says("caught_up")
+		}
+	}},
 	{"ahead", "--partitions 1", func(c lagCase, n *e2e.Node) func() {
 		c.write(0, 5, 0)
 		c.commit(1)
 		c.commit(99)
 		return func() {
 			why := c.says("beyond_end", "beyond the end of ahead-0 (99, but the end is 5)")
-			c.alarms(n, "beyond_end_partitions", 1, "offsets beyond the end of topic ahead")
+			c.alarms(n, "beyond_end_partitions", 1, "offset beyond the end in 1 partition of topic ahead")
 			if !why.Findings[0].Remedies[0].Is(remedy.ResetGroup) {
 				c.Errorf("%+v", why)
 			}
 			c.Run(strings.Join(remedy.ResetGroup.With(c.name, c.name, "1h").Command, " ") + " --yes")
-			c.says("no_members", "5 records")
+			c.says("no_members", "5 unread records")
 		}
 	}},
 	{"blocked", "--partitions 1", func(c lagCase, _ *e2e.Node) func() {
@@ -295,7 +313,7 @@ var lagCases = []struct {
 		accept()
 		c.write(0, 40, time.Minute)
 		return func() {
-			c.says("no_members", "40 records")
+			c.says("no_members", "40 unread records")
 			c.expire()
 			accept()
 			c.says("expired", "40 records of shared expired")
@@ -313,19 +331,11 @@ func TestLagCauses(t *testing.T) {
 	for _, x := range lagCases {
 		checks = append(checks, x.start(newLagCase(c, x.name, x.options), n))
 	}
-	page, err := n.Get("/metrics")
 	for _, check := range checks {
 		check()
 	}
-	later, errLater := n.Get("/metrics")
-	c.Must(err)
-	c.Must(errLater)
-	for _, quiet := range []string{"trimmed", "markers", "abandoned"} {
-		for _, metric := range []string{"expired_records", "expiring_records"} {
-			if series := fmt.Sprintf("%s{group=%q", metric, quiet); strings.Contains(page+later, series) {
-				t.Errorf("a false alarm: %s", series)
-			}
-		}
+	for _, group := range []string{"trimmed", "markers"} {
+		lagCase{CommandLine: c}.isQuiet(n, group)
 	}
 }
 
@@ -370,11 +380,25 @@ func TestExpiredCountOutlivesItsCoordinator(t *testing.T) {
 	c.Prints("acknowledged 30 expired records of topic g\n", strings.Join(remedy.AcknowledgeExpired.With("g").Command, " "))
 	c.says("caught_up")
 	e2e.Eventually(t, time.Minute, "the end of the condition", func() error {
-		if out := c.Try("", "cluster doctor -o json").Stdout; strings.Contains(out, "expired before") {
+		if out := c.Try("", "cluster doctor -o json").Stdout; strings.Contains(out, "expired unread") {
 			return fmt.Errorf("%s", out)
 		}
 		return nil
 	})
+}
+
+func TestLaterLossCannotBeAcknowledged(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	n := e2e.StartStandalone(t, lagFlags...)
+	c := newLagCase(e2e.CommandLine{T: t, Addrs: []string{n.Addr}}, "g", "--partitions 1")
+	c.write(0, 30, time.Minute)
+	c.commit(10)
+	_, err := extension.Do(e2e.Within(t), c.producer, admincall.AcknowledgeExpired,
+		admincall.AcknowledgeRequest{Group: "g", Topics: map[string]map[int32]int64{"g": {0: math.MaxInt64}}})
+	c.Must(err)
+	c.expire()
+	c.says("expired", "20 records of g expired")
 }
 
 // TestLagAsMember shows a team's member the cause and the history of her group's lag, and nothing of a topic that she may not describe.
@@ -399,6 +423,13 @@ func TestLagAsMember(t *testing.T) {
 	}
 	hung := lagCase{c, "pay.orders", nil}
 	hung.consume(hung.member(kgo.SASL(scram.Auth{User: "rita", Pass: "rita-password"}.AsSha512Mechanism())), 1)
+	both := lagCase{c, "pay.both", nil}.member(kgo.ConsumeTopics("pay.orders", "secret"),
+		kgo.SASL(scram.Auth{User: "admin", Pass: "admin-password"}.AsSha512Mechanism()))
+	both.PollRecords(e2e.Within(t), 1)
+	c.Run("group why pay.both" + rita)
+	if out := c.Run("acl why" + root); strings.Contains(out, "secret") {
+		t.Errorf("a subscribed topic was denied:\n%s", out)
+	}
 	c.Warns("shorter retention", "topic alter secret --config retention.ms=1 --yes"+root)
 	e2e.Eventually(t, 3*time.Minute, "the cause and the history", func() error {
 		if out := c.Run("group why pay.orders" + rita); !strings.Contains(out, "has not fetched") || !strings.Contains(out, "earlier lag: 2 at") {
