@@ -125,7 +125,7 @@ func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *clu
 			text += decompressionRemedy(p.im, fault.Limit)
 		}
 		p.refuse(out, fault.Code, text)
-		p.noteRefusal(topic, claimedRecords(raw), fault.Code, faultReason(fault))
+		p.noteRefusal(topic, claimedRecords(raw), fault.Code, faultReason(fault, raw, &options))
 		if fault.WithLogStart() && p.req.Acks != 0 {
 			p.logStart(out, pid)
 		}

@@ -75,11 +75,20 @@ func claimedRecords(raw []byte) int32 {
 }
 
 // faultReason returns the error of a batch's first invalid record, or else that of the batch.
-func faultReason(fault *batch.Error) string {
-	if len(fault.Records) > 0 {
+func faultReason(fault *batch.Error, raw []byte, o *batch.Options) string {
+	if len(fault.Records) == 0 {
+		return fault.Text
+	}
+	if fault.Code != kerror.InvalidTimestamp {
 		return fault.Records[0].Text
 	}
-	return fault.Text
+	// Kafka's text has only milliseconds, and names no config.
+	h, _ := batch.ParseHeader(raw)
+	if ahead := int64(h.MaxTimestamp - o.Now); h.MaxTimestamp > o.Now && ahead > o.TimestampAfterMaxMs {
+		return fmt.Sprintf("a timestamp is out of range, %d minutes ahead of the broker's clock; send current timestamps in "+
+			"milliseconds, or raise message.timestamp.after.max.ms", ahead/time.Minute.Milliseconds())
+	}
+	return fault.Records[0].Text + "; see message.timestamp.before.max.ms and message.timestamp.after.max.ms"
 }
 
 // refusalLevel returns the log level of an error code. listed is false if the code is routine in a healthy cluster, or does

@@ -135,7 +135,8 @@ const unreachableTicks = 50
 // restartTicks replaces unreachableTicks for a member that has shut down gracefully, or is in maintenance.
 const restartTicks = uint64(10 * time.Minute / tickEvery)
 
-// announceStop tells the connected members that this node is shutting down gracefully.
+// announceStop tells the connected members that this node is shutting down gracefully. It runs at the start of the
+// shutdown, because closing a socket can discard its last frames, and at the end for peers that connected in between.
 func (ps *peers) announceStop(ctx actor.Context) {
 	if !ps.life.stopping || !ps.node.View.Image().AtLeast(cluster.Level8) {
 		return

@@ -28,6 +28,7 @@ func (b *Broker) shutdown(ctx actor.Context, m *message.Shutdown) {
 		return
 	}
 	b.life.stopping = true
+	b.peers.announceStop(ctx)
 	b.clients.turnAway()
 	if b.node.Metadata() != nil {
 		ctx.Send(b.node.Metadata(), &message.TransferLeadership{})

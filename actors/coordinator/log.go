@@ -64,6 +64,16 @@ func (l *Log) Barrier(done func(leads bool)) {
 	})
 }
 
+// ReportUnknownAppend logs that the partition is reloaded, since an append may or may not be in it. That is routine when
+// leadership moves.
+func (l *Log) ReportUnknownAppend(code kerror.Code) {
+	log := l.Logger.Warn
+	if code == kerror.NotLeaderOrFollower || code == kerror.FencedLeaderEpoch {
+		log = l.Logger.Info
+	}
+	log("append outcome unknown; reloading the coordinator partition", "error", code.String())
+}
+
 // WriteError returns the error that Apache Kafka reports to clients after a failed write to the log of
 // transactions or share groups. Consumer groups have other rules.
 func WriteError(code kerror.Code) kerror.Code {

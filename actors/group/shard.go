@@ -275,7 +275,7 @@ func (s *shard) lost(ctx actor.Context, l *groupLost) {
 	if s.phase != active {
 		return
 	}
-	s.log.Logger.Warn("append outcome unknown; reloading the coordinator partition", "error", l.Reason.String())
+	s.log.ReportUnknownAppend(l.Reason)
 	s.drain(ctx, draining, kerror.CoordinatorLoadInProgress)
 }
 

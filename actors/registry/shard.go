@@ -284,7 +284,7 @@ func (s *shard) appended(ctx actor.Context, m *message.AppendBatchReply) {
 	case kerror.NotEnoughReplicas, kerror.KafkaStorageError, kerror.MessageTooLarge: // nothing was appended
 		s.refuse(ctx, "cannot write to "+cluster.SchemasTopic+": "+cmp.Or(m.Message, m.Reason.Text()))
 	default:
-		s.log.Logger.Warn("append outcome unknown; reloading the coordinator partition", "error", m.Reason.String())
+		s.log.ReportUnknownAppend(m.Reason)
 		s.abandon(ctx)
 		s.loader.Load()
 	}

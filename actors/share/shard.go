@@ -192,7 +192,7 @@ func (s *shard) appended(r *message.AppendBatchReply) {
 	case kerror.None, kerror.NotEnoughReplicas, kerror.KafkaStorageError, kerror.MessageTooLarge:
 		s.settle(ctx, r.Reason)
 	default: // the records may or may not be in the log
-		s.log.Logger.Warn("append outcome unknown; reloading the coordinator partition", "error", r.Reason.String())
+		s.log.ReportUnknownAppend(r.Reason)
 		s.stop(ctx, coordinator.WriteError(r.Reason))
 		s.loader.Load()
 	}

@@ -212,7 +212,7 @@ func (s *shard) appended(ctx actor.Context, m *machine, r *message.AppendBatchRe
 	switch r.Reason {
 	case kerror.None, kerror.NotEnoughReplicas, kerror.KafkaStorageError, kerror.MessageTooLarge:
 	default: // the record may be in the log or not
-		s.log.Logger.Warn("append outcome unknown; reloading the coordinator partition", "error", r.Reason.String())
+		s.log.ReportUnknownAppend(r.Reason)
 		s.stop(coordinator.WriteError(r.Reason), ctx)
 		s.loader.Load()
 		return

@@ -83,7 +83,7 @@ func TestDescribeShowsProduceProblems(t *testing.T) {
 	send("pay.orders", 1, -30*24*time.Hour)
 	send("pay.orders", 100, 2*time.Hour)
 	send("other", 1, 2*time.Hour)
-	out := s.expect(true, "topic describe pay.orders"+asTeam, "INVALID_TIMESTAMP 100", "out of range", "EXPIRED_ON_ARRIVAL 1",
+	out := s.expect(true, "topic describe pay.orders"+asTeam, "INVALID_TIMESTAMP 100", "minutes ahead of the broker's clock", "EXPIRED_ON_ARRIVAL 1",
 		"retention.ms=604800000", "User:team")
 	if strings.Contains(out, "\x1b") {
 		t.Errorf("a client id reaches the terminal: %q", out)

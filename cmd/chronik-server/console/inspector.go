@@ -18,6 +18,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/message"
 	"chronik/actors/node/metric"
+	"chronik/protocol/acl"
 )
 
 // statsAge is how long the inspector caches the node's metrics.
@@ -277,6 +278,10 @@ func (c *call) inspect(what string, nodes []int32, q inspection) map[int32]findi
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	out := map[int32]findings{}
+	if c.admin.Access.DeniesOnCluster(ctx, acl.Describe) {
+		c.noteMissing(what, kerr.ClusterAuthorizationFailed)
+		return out
+	}
 	for _, node := range nodes {
 		all.Go(func() {
 			f, err := c.inspectNode(ctx, node, query)

@@ -74,6 +74,15 @@ func TestMemberSeesOnlyHerOwn(t *testing.T) {
 	equal(t, "own denials", fetch[list[denialRow]](app, "GET /denials?own=true", "").Total, 1)
 }
 
+func TestOverviewOfAMemberRecordsNoDenial(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	r := startWithUsers(t)
+	r.addPrefixed("Allow User:app Read Topic t")
+	r.as("app").expect(200, "GET /overview", "")
+	equal(t, "denials", fetch[list[denialRow]](r, "GET /denials", "").Total, 0)
+}
+
 func TestOptionalRequestsRecordNoDenials(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	t.Parallel()

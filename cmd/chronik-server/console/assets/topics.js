@@ -88,7 +88,7 @@ function partitionsTab(view, name) {
 const expired = problem => problem.cause === 'EXPIRED_ON_ARRIVAL';
 
 function problemsTab(view, name) {
-  return live(view, `${topicPath(name)}/problems`, () => listQuery(view), data => card('Refused and expired records of the last 24 hours',
+  return live(view, `${topicPath(name)}/problems`, () => listQuery(view), data => card('Refused and expired records, for 24 hours or since a node started',
     table([
       ['Cause', p => badge(p.cause, expired(p) ? 'warning' : 'critical'), '', 'cause'],
       ['Producer', p => [h('div', p.client_id), muted(`${p.principal} at ${p.host}`)], 'wrap', 'client_id'],
