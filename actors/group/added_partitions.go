@@ -6,9 +6,11 @@ import (
 	"slices"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/cluster"
 	"chronik/actors/coordinator"
+	"chronik/protocol/kafka"
 )
 
 // A group that had offsets in a topic before it grew has offset 0 in the partitions of Topic.ReadFromStart.
@@ -17,6 +19,8 @@ import (
 // the metadata lists the partitions, and committed.Accounted says which of them the group has accounted for. Reads derive the
 // offsets until they are stored. Only storing them raises Accounted, and from then on they are ordinary offsets, which can be
 // deleted and expire.
+//
+// So does a group whose members were reading the topic but had committed nothing. That fact is only in memory: see noteReading.
 
 // accountedTag holds an offset's Accounted and ExpireAt; the record version with an expiry time has no tags. It needs feature
 // level 8, as does Topic.ReadFromStart, without which Accounted is 0 and the tag is left out.
@@ -55,9 +59,50 @@ func (c *committed) positionIn(t *cluster.Topic) bool {
 	return c.Offset >= 0 && !otherTopic(c.TopicID, t.StoredAs())
 }
 
+// maxUncommittedTopics bounds offsetStore.uncommitted.
+const maxUncommittedTopics = 1000
+
+// uncommittedTopic is a topic that members read without an offset, as it was when they began.
+type uncommittedTopic struct {
+	stored     kafka.TopicID
+	partitions int32
+}
+
+// noteReading records the size of the subscribed topics of an OffsetFetch in which the group has no offset. A consumer with
+// auto.offset.reset=latest may commit nothing until it has received a record.
+func (g *machine) noteReading(req *kmsg.OffsetFetchRequestGroup) {
+	if !g.peopled() {
+		return
+	}
+	s, topics := &g.offsets, g.limits().topics
+	for i := range req.Topics {
+		name := req.Topics[i].Topic
+		id, n, exists := topics.Topic(name)
+		stored := topics.StoredAs(id)
+		if !exists || s.uncommitted[name].stored == stored || s.hasPosition(name, stored) {
+			continue
+		}
+		if len(s.uncommitted) < maxUncommittedTopics && g.kind().subscribedTo(name) {
+			if s.uncommitted == nil {
+				s.uncommitted = map[string]uncommittedTopic{}
+			}
+			s.uncommitted[name] = uncommittedTopic{stored: stored, partitions: int32(n)}
+		}
+	}
+}
+
+func (s *offsetStore) hasPosition(topic string, stored kafka.TopicID) bool {
+	for _, c := range s.table[topic] {
+		if c.Offset >= 0 && !otherTopic(c.TopicID, stored) {
+			return true
+		}
+	}
+	return false
+}
+
 // initialOffset returns the offset 0 that the group gets in added partitions, with the Accounted that the group has now. due is
-// false if it has no offsets in t, or has accounted for all partitions. The result expires with the last of the group's
-// other offsets, so it keeps no idle group alive.
+// false if it neither has offsets in t nor reads it, or has accounted for all partitions. The result expires with the last of
+// the group's other offsets, so it keeps no idle group alive.
 func (s *offsetStore) initialOffset(table offsetTable, t *cluster.Topic) (start committed, due bool) {
 	start = committed{LeaderEpoch: -1, Copied: true, TopicID: t.StoredAs()}
 	add := func(c *committed) {
@@ -86,6 +131,11 @@ func (s *offsetStore) initialOffset(table offsetTable, t *cluster.Topic) (start 
 				add(facts[i].Offset)
 			}
 		}
+	}
+	if u, ok := s.uncommitted[t.Name]; ok && !due && u.stored == t.StoredAs() {
+		due = true
+		start.Accounted, start.ExpireAt = u.partitions, noExpiry
+		start.CommittedAt = s.limits().expiry.Stamp(s.now).UnixMilli()
 	}
 	return start, due && start.Accounted < allAccounted(t)
 }
@@ -120,6 +170,9 @@ func (s *offsetStore) dueTopics(l *limits, table offsetTable) (names []string) {
 		}
 	}
 	for topic := range table {
+		add(topic)
+	}
+	for topic := range s.uncommitted {
 		add(topic)
 	}
 	for _, facts := range s.pending {
@@ -180,6 +233,10 @@ func (g *machine) storeInitialOffsets(l *limits) {
 		return
 	}
 	g.offsets.initialized = l.topics.Version()
+	maps.DeleteFunc(g.offsets.uncommitted, func(topic string, _ uncommittedTopic) bool {
+		_, _, exists := l.topics.Topic(topic)
+		return !exists || !g.kind().subscribedTo(topic)
+	})
 	if len(g.offsets.dueTopics(l, g.offsets.placed(l))) == 0 {
 		return
 	}

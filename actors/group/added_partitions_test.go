@@ -20,6 +20,7 @@ var idOfT = grouptest.IDOf("t")
 // growT shows the coordinator a topic "t" with added partitions.
 func (r *rig) growT(id kafka.TopicID, fromStart ...int32) {
 	c := catalogOf(cluster.Topic{Name: "t", ID: id, ReadFromStart: fromStart})
+	c.im.Topics["t"].Partitions = slices.Repeat([]*cluster.Partition{{}}, int(slices.Max(fromStart))+1)
 	c.im.Index = 1
 	if r.limits.grown.im != nil {
 		c.im.Index += r.limits.grown.im.Index
@@ -102,6 +103,36 @@ func TestStartOffsetsInAGroupWithMembers(t *testing.T) {
 	r.growT(idOfT, 1, 2)
 	r.commitCode(commitRequest(ids[0], generation, "t", 1, 5))
 	r.expectOffsets(10, 5, 0)
+}
+
+func TestStartOffsetsOfMembersThatHaveCommittedNothing(t *testing.T) {
+	reading := func(t *testing.T) (r *rig, member string) {
+		t.Helper()
+		r = newRig(t)
+		r.growT(idOfT, 1)
+		ids, _ := r.stableGroup(1)
+		r.expectOffsets(-1, -1) // the group began after this growth
+		return r, ids[0]
+	}
+	t.Run("growth", func(t *testing.T) {
+		r, _ := reading(t)
+		r.growT(idOfT, 1, 2, 3)
+		r.expectOffsets(-1, -1, 0, 0)
+		r.restart()
+		r.expectOffsets(-1, -1, 0, 0)
+	})
+	t.Run("the members have left", func(t *testing.T) {
+		r, member := reading(t)
+		r.ask("c", leaveRequest(member))
+		r.growT(idOfT, 1, 2, 3)
+		r.stableGroup(1)
+		r.expectOffsets(-1, -1, -1, -1)
+	})
+	t.Run("another topic of the name", func(t *testing.T) {
+		r, _ := reading(t)
+		r.growT(kafka.TopicID{2}, 1, 2, 3)
+		r.expectOffsets(-1, -1, -1, -1)
+	})
 }
 
 func TestDeletedStartOffsetStaysDeleted(t *testing.T) {

@@ -41,6 +41,7 @@ func (g *machine) answerRead(c *call) {
 			g.reply(c, refuse(req, code))
 			return
 		}
+		g.noteReading(&req.Groups[0])
 		g.reply(c, g.offsets.offsetsOf(req))
 	case *kmsg.ConsumerGroupDescribeRequest:
 		r := g.consumer.description(req, g.require(&g.consumer, "Group"))

@@ -225,6 +225,9 @@ func (g *machine) settle() {
 		g.overdue()
 	}
 	g.log.decide()
+	if g.offsets.uncommitted != nil && !g.peopled() {
+		g.offsets.uncommitted = nil
+	}
 	g.log.askBarrier()
 }
 

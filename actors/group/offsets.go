@@ -18,6 +18,9 @@ type offsetStore struct {
 	followed    int64 // the metadata version of the last followTopics
 	initialized int64 // that of the last storeInitialOffsets
 	reporting   bool  // changes go into the outbox, for the lag monitor; not while the log is replayed
+
+	// uncommitted has the topics that members read without an offset, by name. It is not stored, and is nil without members.
+	uncommitted map[string]uncommittedTopic
 }
 
 func (s *offsetStore) empty() bool { return len(s.table) == 0 && len(s.pending) == 0 }
@@ -34,6 +37,9 @@ func (s *offsetStore) apply(f fact, at kafka.Offset) {
 		c.at = at
 		s.newest = max(s.newest, c.CommittedAt)
 		s.table.set(f.Topic, f.Partition, c)
+		if c.Offset >= 0 {
+			delete(s.uncommitted, f.Topic)
+		}
 	}
 	s.size += s.table.bytes(f.Topic, f.Partition)
 	if s.reporting {

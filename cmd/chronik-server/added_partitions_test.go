@@ -30,7 +30,7 @@ func TestGroupsReadAddedPartitionsFromTheStart(t *testing.T) {
 	s.await("group describe queue", "t 0 5 5")
 	sharer.Close()
 
-	s.warnings("topic add-partitions t 3", "groups with offsets in the topic read the new partitions from their start")
+	s.warnings("topic add-partitions t 3", "groups that read the topic or have offsets in it start the new partitions at offset 0")
 	s.spread("t", 4, 30)
 	live.ForceMetadataRefresh()
 	s.receive("the live group", live, 120)

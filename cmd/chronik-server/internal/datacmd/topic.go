@@ -314,7 +314,7 @@ func addPartitions(r *command.Run) error {
 	if growth.Warning != "" {
 		r.Note("warning: %s", growth.Warning)
 	} else {
-		r.Note("groups with offsets in the topic read the new partitions from their start")
+		r.Note("groups that read the topic or have offsets in it start the new partitions at offset 0")
 	}
 	return r.Show(struct {
 		Name string `json:"name"`
