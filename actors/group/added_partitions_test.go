@@ -233,3 +233,19 @@ func TestShareGroupReadsAddedPartitionsFromTheStart(t *testing.T) {
 	r.ask("a", shareHeartbeat(0))
 	r.expectStarts(-1, -1, -1, -1, -1, -1)
 }
+
+func TestResetOfOnePartitionDoesNotRewindTheOthers(t *testing.T) {
+	r, states := newRig(t), map[int32]bool{}
+	r.limits.share = share.Limits{MaxSize: 10, Session: 45 * time.Second, InitializeRetry: time.Minute}
+	r.ask("admin", &kmsg.AlterShareGroupOffsetsRequest{GroupID: "g", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
+		{Topic: "t", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{Partition: 0, StartOffset: 7}}}}})
+	r.expectStarts(7)
+	r.answerShares(states, kerror.None)
+	r.limits.topics = &grouptest.Topics{Sizes: map[string]int{"t": 5}}
+	r.ask("a", shareHeartbeat(0))
+	r.expectStarts(-1, -1, -1, 0)
+	r.answerShares(states, kerror.None)
+	if len(r.m.share.original) > 0 {
+		t.Errorf("sizes are still kept: %v", r.m.share.original)
+	}
+}

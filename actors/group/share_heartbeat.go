@@ -23,7 +23,7 @@ type shareGroup struct {
 	memory       share.Memory
 	deadlines    deadlines
 	states       shareStates
-	// original is the number of partitions that a topic had when the group subscribed, until they all have state.
+	// original is the number of partitions that a topic had when the group subscribed or was reset, until they all have state.
 	original map[kafka.TopicID]int32
 }
 
@@ -113,7 +113,7 @@ func (g *shareGroup) toMake(group *share.Group) (out []share.Partition) {
 	return out
 }
 
-// noteOriginal records the size of the topics that the group is about to read for the first time.
+// noteOriginal records the size of the topics in which the group is about to get its first state.
 func (g *shareGroup) noteOriginal(group *share.Group, unmade []share.Partition) {
 	if g.original == nil {
 		g.original = map[kafka.TopicID]int32{}
@@ -122,9 +122,21 @@ func (g *shareGroup) noteOriginal(group *share.Group, unmade []share.Partition) 
 		_, initializing := group.State.Initializing[p.Topic]
 		_, initialized := group.State.Initialized[p.Topic]
 		if !initializing && !initialized {
-			g.original[p.Topic] = p.Index + 1 // unmade is in order
+			_, n, _ := g.limits().topics.Name(p.Topic)
+			g.original[p.Topic] = int32(n)
 		}
 	}
+}
+
+// needsOriginal reports whether a topic's state is being created, or exists in only some of its first n partitions.
+func (g *shareGroup) needsOriginal(t kafka.TopicID, n int32) bool {
+	if g.Group == nil {
+		return false
+	}
+	made := g.State.Initialized[t].Partitions
+	below, _ := slices.BinarySearch(made, n)
+	partial := len(made) > 0 && below < int(n)
+	return partial || len(g.State.Initializing[t].Partitions) > 0
 }
 
 // startOf returns the start offset of a new state: 0 in a partition that was added to a topic that the group knows, and
@@ -172,9 +184,7 @@ func (g *shareGroup) noteMade(made []share.Partition, then func(kerror.Code)) {
 		for _, p := range made {
 			delete(g.states.making, p)
 		}
-		maps.DeleteFunc(g.original, func(t kafka.TopicID, _ int32) bool {
-			return g.Group == nil || len(g.State.Initializing[t].Partitions) == 0
-		})
+		maps.DeleteFunc(g.original, func(t kafka.TopicID, n int32) bool { return !g.needsOriginal(t, n) })
 		then(code)
 	}
 	g.log.enqueue(&op{decide: func() []record {

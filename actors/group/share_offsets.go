@@ -141,6 +141,7 @@ func (g *shareGroup) alterOffsets(c *call, req *kmsg.AlterShareGroupOffsetsReque
 	}
 	draft := g.draft()
 	draft.Ensure()
+	g.noteOriginal(draft.Group(), list)
 	draft.Initializing(list)
 	return g.decision(draft, nil).then(func() {
 		g.states.initialize(list, g.Epoch, true, func(p share.Partition) int64 { return starts[p] }, func(made []share.Partition, failed map[share.Partition]int16) {
