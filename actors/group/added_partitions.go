@@ -51,6 +51,16 @@ func (g grownTopics) find(name string) *cluster.Topic {
 	return nil
 }
 
+// prefilled reports whether a topic may have begun with old records: it is a mirror, or was restored or undeleted.
+func (g grownTopics) prefilled(name string) bool {
+	if g.im == nil || g.im.Topics[name] == nil {
+		return false
+	}
+	t := g.im.Topics[name]
+	restored := slices.ContainsFunc(t.Partitions, func(p *cluster.Partition) bool { return p.Seed != nil || p.RestoredTerm != 0 })
+	return restored || t.Mirror != nil || len(t.FormerNames) > 0
+}
+
 // allAccounted returns the Accounted of a group that has accounted for all partitions of a grown topic.
 func allAccounted(t *cluster.Topic) int32 { return t.ReadFromStart[len(t.ReadFromStart)-1] + 1 }
 

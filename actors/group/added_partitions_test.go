@@ -249,3 +249,33 @@ func TestResetOfOnePartitionDoesNotRewindTheOthers(t *testing.T) {
 		t.Errorf("sizes are still kept: %v", r.m.share.original)
 	}
 }
+
+func TestShareGroupReadsARecreatedTopicFromTheStart(t *testing.T) {
+	deleted := func(r *rig) { r.forget("t") }
+	for name, c := range map[string]struct {
+		before func(*rig)
+		mirror *cluster.Mirror
+		want   int64
+	}{
+		"deleted":            {before: deleted},
+		"deletion not heard": {before: func(*rig) {}},
+		"after a failover":   {before: func(r *rig) { r.restart(); deleted(r) }},
+		"without members":    {before: func(r *rig) { deleted(r); r.ask("a", shareHeartbeat(share.Leaving)) }, want: -1},
+		"as a mirror":        {before: deleted, mirror: &cluster.Mirror{}, want: -1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, states := newRig(t), map[int32]bool{}
+			r.limits.share = share.Limits{MaxSize: 10, Session: 45 * time.Second, InitializeRetry: time.Minute}
+			r.ask("a", shareHeartbeat(0))
+			r.answerShares(states, kerror.None)
+			c.before(r)
+			again := catalogOf(cluster.Topic{Name: "t", ID: kafka.TopicID{2}, Mirror: c.mirror})
+			r.limits.topics, r.limits.grown = again, grownTopics(again)
+			r.ask("a", shareHeartbeat(0))
+			r.expectStarts(c.want, c.want)
+			r.answerShares(states, kerror.CoordinatorNotAvailable, 0, 1)
+			r.wait(makeAgain)
+			r.expectStarts(c.want, c.want)
+		})
+	}
+}

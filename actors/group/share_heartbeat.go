@@ -24,7 +24,10 @@ type shareGroup struct {
 	deadlines    deadlines
 	states       shareStates
 	// original is the number of partitions that a topic had when the group subscribed or was reset, until they all have state.
+	// It is 0 for a topic that was deleted and created again while members were subscribed.
 	original map[kafka.TopicID]int32
+	// read has the names of the subscribed topics that have had state. A name outlasts its topic, but not its subscribers.
+	read map[string]bool
 }
 
 func (g *shareGroup) apply(f *share.Fact) {
@@ -122,8 +125,29 @@ func (g *shareGroup) noteOriginal(group *share.Group, unmade []share.Partition) 
 		_, initializing := group.State.Initializing[p.Topic]
 		_, initialized := group.State.Initialized[p.Topic]
 		if !initializing && !initialized {
-			_, n, _ := g.limits().topics.Name(p.Topic)
+			l := g.limits()
+			name, n, _ := l.topics.Name(p.Topic)
+			if g.read[name] && !l.grown.prefilled(name) {
+				n = 0
+			}
 			g.original[p.Topic] = int32(n)
+		}
+	}
+}
+
+// noteRead brings read up to date with the subscriptions and the state.
+func (g *shareGroup) noteRead() {
+	had := map[string]bool{}
+	maps.Copy(had, g.read)
+	for _, topics := range []map[kafka.TopicID]share.Topic{g.State.Initializing, g.State.Initialized} {
+		for _, t := range topics {
+			had[t.Name] = true
+		}
+	}
+	g.read = map[string]bool{}
+	for _, name := range g.Subscribed() {
+		if had[name] {
+			g.read[name] = true
 		}
 	}
 }
@@ -206,6 +230,7 @@ func (g *shareGroup) noteMade(made []share.Partition, then func(kerror.Code)) {
 
 // restore starts the session timeouts of new members, and drops those of members that have left.
 func (g *shareGroup) restore() {
+	g.noteRead()
 	keepOnly(&g.deadlines, g.Members)
 	for id := range g.Members {
 		if !g.deadlines.running(id, sessionTimer) {
