@@ -71,7 +71,7 @@ func TestGroupThatBeganAfterTheGrowthHasNoStartOffsets(t *testing.T) {
 		r.expectOffsets(-1, -1)
 		req := commitRequest("", -1, "t", 0, 10)
 		req.Version, req.RetentionTimeMillis = 2, retention
-		r.commitCode(req)
+		r.mustCommit(req)
 		r.restart()
 		r.repack()
 		r.expectOffsets(10, -1)
@@ -96,12 +96,19 @@ func TestStartOffsetsSurviveARefusedAppend(t *testing.T) {
 	r.expectOffsets(11, 0)
 }
 
+func (r *rig) mustCommit(req *kmsg.OffsetCommitRequest) {
+	r.t.Helper()
+	if code := r.commitCode(req); code != kerror.None {
+		r.t.Fatalf("commit: %v", code)
+	}
+}
+
 func TestStartOffsetsInAGroupWithMembers(t *testing.T) {
 	r := newRig(t)
 	ids, generation := r.stableGroup(1)
-	r.commitCode(commitRequest(ids[0], generation, "t", 0, 10))
+	r.mustCommit(commitRequest(ids[0], generation, "t", 0, 10))
 	r.growT(idOfT, 1, 2)
-	r.commitCode(commitRequest(ids[0], generation, "t", 1, 5))
+	r.mustCommit(commitRequest(ids[0], generation, "t", 1, 5))
 	r.expectOffsets(10, 5, 0)
 }
 
