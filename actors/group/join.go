@@ -150,7 +150,8 @@ func (g *classicGroup) supersede(m *member) {
 }
 
 // replaceStatic gives the place of a static member to its new incarnation, under a new member id, and
-// fences the old one. This causes no rebalance if the group is stable and its protocol does not change.
+// fences the old one. This causes no rebalance if the group is stable, and neither its protocol nor the
+// member's topics change. Kafka ignores the topics, so that a new one is never assigned (KAFKA-12759).
 func (g *classicGroup) replaceStatic(c *call, req *kmsg.JoinGroupRequest, m *member, id string) {
 	old := *m
 	oldLeader := g.leader
@@ -161,7 +162,7 @@ func (g *classicGroup) replaceStatic(c *call, req *kmsg.JoinGroupRequest, m *mem
 	g.alive(m)
 	g.flight.because("%v replaced %s%s", m, old.id, said(req.Reason))
 	switch {
-	case g.state == stable && g.elect() == g.protocolName():
+	case g.state == stable && g.elect() == g.protocolName() && !g.changedTopics(&old, m):
 		g.storeReplacement(c, m, &old, oldLeader)
 	case g.state == preparing:
 		m.join = c

@@ -164,19 +164,39 @@ func (g *classicGroup) subscriptions() map[string]bool {
 	}
 	topics := map[string]bool{}
 	for _, m := range g.members {
-		// All versions begin with the fields of version 0, and only these are needed. Some clients omit
-		// fields that their version should have.
-		raw := slices.Clone(m.metadata(*g.protocol))
-		copy(raw, []byte{0, 0})
-		var s kmsg.ConsumerMemberMetadata
-		if err := s.ReadFrom(raw); err != nil {
+		names, ok := m.topics(*g.protocol)
+		if !ok {
 			return nil
 		}
-		for _, t := range s.Topics {
+		for _, t := range names {
 			topics[t] = true
 		}
 	}
 	return topics
+}
+
+// topics returns the sorted set of topics in a consumer's subscription. ok is false if that cannot be parsed.
+func (m *member) topics(protocol string) (names []string, ok bool) {
+	// All versions begin with the fields of version 0, and only these are needed. Some clients omit
+	// fields that their version should have.
+	raw := slices.Clone(m.metadata(protocol))
+	copy(raw, []byte{0, 0})
+	var s kmsg.ConsumerMemberMetadata
+	if err := s.ReadFrom(raw); err != nil {
+		return nil, false
+	}
+	slices.Sort(s.Topics)
+	return slices.Compact(s.Topics), true
+}
+
+// changedTopics reports whether a consumer is known to subscribe to other topics than its old incarnation.
+func (g *classicGroup) changedTopics(old, m *member) bool {
+	if g.protocolType != consumerProtocolType {
+		return false
+	}
+	before, knownBefore := old.topics(g.protocolName())
+	now, knownNow := m.topics(g.protocolName())
+	return knownBefore && knownNow && !slices.Equal(before, now)
 }
 
 // storeEmpty records that the group has no members. The group is Empty even if that fails: a coordinator

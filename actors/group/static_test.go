@@ -74,6 +74,35 @@ func TestStaticMemberReturnsWithAnotherProtocol(t *testing.T) {
 	}
 }
 
+func TestStaticMemberReturnsWithOtherTopics(t *testing.T) {
+	owning := kmsg.ConsumerMemberMetadata{Version: 1, Topics: []string{"t", "t"}, UserData: []byte("x"),
+		OwnedPartitions: []kmsg.ConsumerMemberMetadataOwnedPartition{{Topic: "t", Partitions: []int32{1}}}}
+	for name, c := range map[string]struct {
+		metadata []byte
+		want     state
+	}{
+		"one more":        {subscription("u", "t"), preparing},
+		"another":         {subscription("u"), preparing},
+		"only other data": {owning.AppendTo(nil), stable},
+		"unparsable":      {[]byte("?"), stable},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t)
+			a, _ := r.staticGroup()
+			req := staticJoin(9, "b", "")
+			req.Protocols[0].Metadata = c.metadata
+			join := r.ask("c", req)
+			r.inState(c.want)
+			if c.want == preparing {
+				r.ask("c", staticJoin(9, "a", a))
+				if j := r.joined(join); j.Generation != 2 {
+					t.Errorf("%+v", j)
+				}
+			}
+		})
+	}
+}
+
 func TestStaticMemberReturnsDuringRebalance(t *testing.T) {
 	r := newRig(t)
 	a, b := r.staticGroup()
