@@ -4,7 +4,9 @@ import (
 	"fmt"
 
 	"chronik/actors/cluster"
+	"chronik/actors/node/health"
 	"chronik/actors/node/health/remedy"
+	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 )
 
@@ -23,5 +25,26 @@ func (b *Broker) logPendingUpgrade() {
 	if level := b.node.View.Image().FeatureLevel(); level < cluster.MaxLevel {
 		b.log.Info("cluster feature level is below this node's; once all nodes are upgraded, "+
 			"run "+remedy.Upgrade.With().String(), "feature_level", int(level), "supported", int(cluster.MaxLevel))
+	}
+}
+
+// checkSettingLevels reports the settings that have no effect at the cluster's feature level. Only a node's own settings
+// can be in that state, since such a dynamic config is refused.
+func checkSettingLevels(conditions *health.Conditions, c *config.Broker, level cluster.FeatureLevel) {
+	for _, s := range []struct {
+		name  string
+		on    bool
+		needs cluster.FeatureLevel
+	}{
+		{config.DeletedTopicRetention, c.DeletedTopicRetention > 0, cluster.Level7},
+		{config.NewPartitionsFromStart, c.ReadNewPartitions, cluster.Level8},
+	} {
+		if !s.on || level >= s.needs {
+			conditions.Clear(health.OptionIgnored, s.name)
+			continue
+		}
+		problem := fmt.Sprintf("%s has no effect: it needs feature level %d, and the cluster is at %d", s.name, s.needs, level)
+		conditions.Raise(health.OptionIgnored, health.Condition{Subject: s.name, Problem: problem}.
+			Advise("once all nodes run this release, run %s", remedy.Upgrade.With()))
 	}
 }

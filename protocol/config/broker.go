@@ -157,7 +157,7 @@ var generalRows = []row{
 		doc:   "Default number of partitions of new topics."},
 	{name: "offset.metadata.max.bytes", scope: compared, typ: TypeInt, def: "4096", check: atLeast(0), broker: func(b *Broker, v value) { b.OffsetMetadataMaxBytes = int(v.num) },
 		doc: "Maximum size of the metadata of a committed offset."},
-	{name: "offsets.new.partitions.from.start", level: 8, typ: TypeBoolean, def: "false", update: clusterWide, own: true,
+	{name: NewPartitionsFromStart, level: 8, typ: TypeBoolean, def: "false", update: clusterWide, own: true,
 		scope: firstOf("true", "false").forController(), broker: func(b *Broker, v value) { b.ReadNewPartitions = v.num == 1 },
 		doc: "Whether groups with offsets in a topic get offset 0 in the partitions that any client adds."},
 	{name: "offsets.retention.check.interval.ms", typ: TypeLong, def: "600000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.OffsetsRetentionCheck }, ms),

@@ -5,6 +5,9 @@ import "fmt"
 // DeletedTopicRetention is the setting that makes the deletion of a topic reversible.
 const DeletedTopicRetention = "deleted.topic.retention.ms"
 
+// NewPartitionsFromStart is the setting that keeps groups from skipping the first records of added partitions.
+const NewPartitionsFromStart = "offsets.new.partitions.from.start"
+
 // DeletionProtection is the topic config that makes DeleteTopics and DeleteRecords fail.
 const DeletionProtection = "deletion.protection"
 

@@ -60,8 +60,13 @@ func (svc *TopicService) createPartitions(ctx context.Context, name string, tota
 	if err := responseError(result.ErrorCode, result.ErrorMessage); err != nil {
 		return Growth{}, err
 	}
+	return GrowthOf(result, total), nil
+}
+
+// GrowthOf returns the outcome of a GrowRequest that succeeded.
+func GrowthOf(result *kmsg.CreatePartitionsResponseTopic, total int) Growth {
 	if !extension.FromStart(&result.UnknownTags) {
-		return Growth{PartitionCount: total, Warning: skipWarning}, nil
+		return Growth{PartitionCount: total, Warning: skipWarning}
 	}
-	return Growth{PartitionCount: total, ReadFromStart: true}, nil
+	return Growth{PartitionCount: total, ReadFromStart: true}
 }

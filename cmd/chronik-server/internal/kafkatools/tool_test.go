@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	metadata "chronik/actors/cluster"
 )
 
 // at returns a function that runs a command line against a node, and checks its exit code and output.
@@ -66,6 +68,15 @@ func TestSpaceDoesNotWidenDeletion(t *testing.T) {
 	}
 	runTool(t, "", "kafka-topics", "--bootstrap-server", addr, "--delete", "--topic", "old .*, other")
 	expect("", "topics --list --exclude-internal", 0, "^kept\n$")
+}
+
+func TestGrowthWarnsBelowLevel8(t *testing.T) {
+	version := metadata.FeatureOf(metadata.ChronikVersion)
+	t.Cleanup(func() { version.Max = int16(metadata.MaxLevel) })
+	version.Max = int16(metadata.Level7)
+	expect := at(t, startNode(t).Addrs()[0])
+	expect("", "topics --create --topic t --partitions 1", 0, "Created")
+	expect("", "topics --alter --topic t --partitions 2", 0, "^Warning: topic t: consumers with auto.offset.reset=latest skip")
 }
 
 func TestResetOfAllTopicsNamesWhatItSkips(t *testing.T) {

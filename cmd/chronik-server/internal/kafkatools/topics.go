@@ -86,7 +86,10 @@ func topics(r *run) error {
 			if err != nil || len(resp.Topics) == 0 {
 				return err
 			}
-			result := resp.Topics[0]
+			result := &resp.Topics[0]
+			if warning := admin.GrowthOf(result, int(partitions)).Warning; warning != "" && result.ErrorCode == 0 {
+				r.warnf("Warning: topic %s: %s\n", t.Topic, warning)
+			}
 			return brokerError(kerr.ErrorForCode(result.ErrorCode), *cmp.Or(result.ErrorMessage, new(string)))
 		})
 	}
