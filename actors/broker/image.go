@@ -31,7 +31,7 @@ func (b *Broker) published(ctx actor.Context, m *message.ImagePublished) {
 	b.logMissingObjectStore()
 	b.reconfigure(ctx)
 	b.checkBackupSettings()
-	checkSettingLevels(&b.node.Health.Conditions, b.node.Config(), b.node.View.Image().FeatureLevel())
+	checkNewPartitionsSetting(&b.node.Health.Conditions, b.node.Config(), b.node.View.Image().FeatureLevel())
 	b.moving.followMaintenance()
 	b.peers.meetNodes(ctx)
 	b.replicas.reconcile(ctx, slices.Collect(maps.Values(m.Deleted))...)

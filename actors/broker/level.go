@@ -28,23 +28,15 @@ func (b *Broker) logPendingUpgrade() {
 	}
 }
 
-// checkSettingLevels reports the settings that have no effect at the cluster's feature level. Only a node's own settings
-// can be in that state, since such a dynamic config is refused.
-func checkSettingLevels(conditions *health.Conditions, c *config.Broker, level cluster.FeatureLevel) {
-	for _, s := range []struct {
-		name  string
-		on    bool
-		needs cluster.FeatureLevel
-	}{
-		{config.DeletedTopicRetention, c.DeletedTopicRetention > 0, cluster.Level7},
-		{config.NewPartitionsFromStart, c.ReadNewPartitions, cluster.Level8},
-	} {
-		if !s.on || level >= s.needs {
-			conditions.Clear(health.OptionIgnored, s.name)
-			continue
-		}
-		problem := fmt.Sprintf("%s has no effect: it needs feature level %d, and the cluster is at %d", s.name, s.needs, level)
-		conditions.Raise(health.OptionIgnored, health.Condition{Subject: s.name, Problem: problem}.
-			Advise("once all nodes run this release, run %s", remedy.Upgrade.With()))
+// checkNewPartitionsSetting reports that the node's own setting has no effect at the cluster's feature level. A dynamic
+// config would have been refused.
+func checkNewPartitionsSetting(conditions *health.Conditions, c *config.Broker, level cluster.FeatureLevel) {
+	const name = config.NewPartitionsFromStart
+	if !c.ReadNewPartitions || level >= cluster.Level8 {
+		conditions.Clear(health.OptionIgnored, name)
+		return
 	}
+	problem := fmt.Sprintf("%s has no effect: it needs feature level %d, and the cluster is at %d", name, cluster.Level8, level)
+	conditions.Raise(health.OptionIgnored, health.Condition{Subject: name, Problem: problem}.
+		Advise("once all nodes run this release, run %s", remedy.Upgrade.With()))
 }

@@ -100,7 +100,7 @@ func (f *facts) chronik() bool {
 
 // Doctor checks the cluster, as this client sees it. It fails only if it cannot get the cluster's metadata.
 func (svc *ClusterService) Doctor(ctx context.Context) (*Report, error) {
-	m, err := svc.client.Metadata(ctx)
+	m, err := svc.settledMetadata(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -133,6 +133,42 @@ func (svc *ClusterService) Doctor(ctx context.Context) (*Report, error) {
 	}
 	f.now = time.Now()
 	return diagnose(f), nil
+}
+
+// settledMetadata waits briefly while a partition has no leader although all its replicas' nodes run. That is normal during
+// a leadership transfer, and on a node that has just restarted.
+func (svc *ClusterService) settledMetadata(ctx context.Context) (kadm.Metadata, error) {
+	m, err := svc.client.Metadata(ctx)
+	if err != nil || !electing(m) {
+		return m, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout(ctx, electionTimeout))
+	defer cancel()
+	_ = retry(ctx, func() error { // after the timeout, doctor reports the partitions
+		newer, err := svc.client.Metadata(ctx)
+		if err != nil {
+			return err
+		}
+		m = newer
+		if electing(m) {
+			return kerr.LeaderNotAvailable
+		}
+		return nil
+	})
+	return m, nil
+}
+
+const electionTimeout = 3 * time.Second
+
+func electing(m kadm.Metadata) (found bool) {
+	running := m.Brokers.NodeIDs()
+	stopped := func(id int32) bool { return !slices.Contains(running, id) }
+	m.Topics.EachPartition(func(p kadm.PartitionDetail) {
+		if p.Leader < 0 && !slices.ContainsFunc(p.Replicas, stopped) {
+			found = true
+		}
+	})
+	return found
 }
 
 func (svc *ClusterService) examineNode(ctx context.Context, b kadm.BrokerDetail) nodeFacts {
