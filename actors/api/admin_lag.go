@@ -39,6 +39,8 @@ func lagFacts(c *Call, r *admincall.LagFactsRequest, reply respond[admincall.Nod
 		out.Progress = slices.DeleteFunc(m.Partitions, func(p message.PartitionProgress) bool { return !visible(p.Topic) })
 		out.Consumed, out.CommitIntervalMs = m.Consumed, m.CommitInterval.Milliseconds()
 		maps.DeleteFunc(out.Consumed, func(topic string, _ float64) bool { return !visible(topic) })
+		out.KeepsUp = slices.DeleteFunc(m.KeepsUp, func(topic string) bool { return !visible(topic) })
+		out.JoinsWithoutCommit = m.JoinsWithoutCommit
 		out.AllVisible = !slices.ContainsFunc(m.Topics, func(topic string) bool { return !visible(topic) })
 		if !out.AllVisible {
 			return

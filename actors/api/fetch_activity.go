@@ -1,6 +1,7 @@
 package api
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +19,7 @@ const throttledLately = 30 * time.Second
 // takes no lock. Times are monotonic.
 type fetchActivity struct {
 	client         admincall.LagClient
+	principal      string
 	at             atomic.Int64
 	throttledUntil atomic.Int64 // 0: never throttled
 	readCommitted  atomic.Bool
@@ -36,7 +38,8 @@ func (c *Call) noteFetch(topic *cluster.Topic, readCommitted bool) {
 	if a == nil || a.client.ID != c.Header.ClientID {
 		all := &c.Client.Shared.fetching
 		all.remove(a)
-		a = &fetchActivity{client: admincall.LagClient{ID: strings.Clone(c.Header.ClientID), Host: c.Client.Host}}
+		a = &fetchActivity{client: admincall.LagClient{ID: strings.Clone(c.Header.ClientID), Host: c.Client.Host},
+			principal: c.Client.Principal}
 		c.Client.fetching = a
 		defer all.add(a)
 	}
@@ -93,7 +96,8 @@ func (all *fetchActivities) of(id string) (found []*fetchActivity) {
 // fetched only from other hosts, since a client may reach each node from another address.
 func (all *fetchActivities) describe(clients []admincall.LagClient, now time.Duration,
 	visible func(*cluster.Topic) bool) (out []admincall.Fetcher) {
-	seen := map[string]bool{} // by id: whether any host has fetched
+	seen := map[string]bool{}  // by id: whether any host has fetched
+	shown := map[string]bool{} // topics; a connection may move on to a hidden one meanwhile
 	found := map[admincall.LagClient]admincall.Fetcher{}
 	for _, client := range clients {
 		if _, done := seen[client.ID]; done {
@@ -101,7 +105,11 @@ func (all *fetchActivities) describe(clients []admincall.LagClient, now time.Dur
 		}
 		connections := slices.DeleteFunc(all.of(client.ID), func(a *fetchActivity) bool {
 			t := a.topic.Load()
-			return t == nil || !visible(t)
+			if t == nil || !visible(t) {
+				return true
+			}
+			shown[t.Name] = true
+			return false
 		})
 		seen[client.ID] = len(connections) > 0
 		for _, a := range connections {
@@ -109,10 +117,13 @@ func (all *fetchActivities) describe(clients []admincall.LagClient, now time.Dur
 			if idle := max(now-time.Duration(a.at.Load()), 0).Milliseconds(); !known || idle < f.IdleMs {
 				f.LagClient, f.IdleMs = a.client, idle
 			}
-			until := time.Duration(a.throttledUntil.Load())
-			f.Throttled = f.Throttled || (until != 0 && now-until < throttledLately)
 			f.ReadCommitted = f.ReadCommitted || a.readCommitted.Load()
 			found[a.client] = f
+		}
+		for client, topics := range throttledTopics(connections, now) {
+			f := found[client]
+			f.ThrottledIn = slices.DeleteFunc(topics, func(name string) bool { return !shown[name] })
+			found[client] = f
 		}
 	}
 	answered := map[admincall.LagClient]bool{} // a client may be named twice
@@ -125,6 +136,34 @@ func (all *fetchActivities) describe(clients []admincall.LagClient, now time.Dur
 			out = append(out, admincall.Fetcher{LagClient: client, IdleMs: -1})
 		}
 		answered[client] = true
+	}
+	return out
+}
+
+// throttledTopics returns each client's Fetcher.ThrottledIn. All connections have a topic.
+func throttledTopics(connections []*fetchActivity, now time.Duration) map[admincall.LagClient][]string {
+	type reader struct {
+		client admincall.LagClient
+		topic  string
+	}
+	principals := map[reader]map[string]bool{} // whether each is throttled
+	for _, a := range connections {
+		r := reader{a.client, a.topic.Load().Name}
+		if principals[r] == nil {
+			principals[r] = map[string]bool{}
+		}
+		until := time.Duration(a.throttledUntil.Load())
+		throttled := until != 0 && now-until < throttledLately
+		principals[r][a.principal] = principals[r][a.principal] || throttled
+	}
+	out := map[admincall.LagClient][]string{}
+	for r, throttled := range principals {
+		if !slices.Contains(slices.Collect(maps.Values(throttled)), false) {
+			out[r.client] = append(out[r.client], r.topic)
+		}
+	}
+	for _, topics := range out {
+		slices.Sort(topics)
 	}
 	return out
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"reflect"
 	"slices"
 	"testing"
 
@@ -16,7 +17,25 @@ func TestHiddenFetcherLooksAbsent(t *testing.T) {
 	a := &fetchActivity{client: clients[0]}
 	a.topic.Store(&cluster.Topic{Name: "secret"})
 	all.add(a)
-	if got := all.describe(clients, 0, hidden); !slices.Equal(got, absent) {
+	if got := all.describe(clients, 0, hidden); !reflect.DeepEqual(got, absent) {
 		t.Errorf("%+v, but %+v without the connection", got, absent)
+	}
+}
+
+func TestQuotaOfAnotherApplication(t *testing.T) {
+	client := admincall.LagClient{ID: "rdkafka"}
+	var all fetchActivities
+	for _, c := range []struct {
+		principal, topic string
+		throttledUntil   int64
+	}{{"a", "own", 1}, {"a", "own", 0}, {"a", "shared", 1}, {"b", "shared", 0}, {"b", "other", 0}} {
+		a := &fetchActivity{client: client, principal: c.principal}
+		a.topic.Store(&cluster.Topic{Name: c.topic})
+		a.throttledUntil.Store(c.throttledUntil)
+		all.add(a)
+	}
+	got := all.describe([]admincall.LagClient{client}, 1, func(*cluster.Topic) bool { return true })
+	if !slices.Equal(got[0].ThrottledIn, []string{"own"}) {
+		t.Errorf("%+v", got)
 	}
 }

@@ -59,6 +59,8 @@ type UnreadRange struct {
 	To        int64         `json:"To"`
 	// Established sets UnreadCount.Established. Such a range is empty.
 	Established bool `json:"Established,omitempty"`
+	// GroupDeleted removes all counts of Group. The other fields are zero.
+	GroupDeleted bool `json:"GroupDeleted,omitempty"`
 }
 
 // ExpiredUnread is ordered by group and topic. It is immutable.
@@ -85,11 +87,23 @@ func (all ExpiredUnread) Get(group string, topic kafka.TopicID) UnreadCount {
 	return UnreadCount{}
 }
 
+// Dropped returns how many counts were dropped for lack of room while they were shown. It is kept as the count of no group
+// and no topic, and ages out like the others.
+func (all ExpiredUnread) Dropped(now kafka.Timestamp) int64 {
+	c := all.Get("", kafka.TopicID{})
+	return c.Shown(now)
+}
+
 // With applies a change. No offset is counted twice, so a change may be repeated.
 func (all ExpiredUnread) With(change UnreadChange) ExpiredUnread {
 	next := slices.Clone(all)
 	var copied *UnreadCount // the count whose map this change already owns
 	for _, r := range change.Ranges {
+		if r.GroupDeleted {
+			next = slices.DeleteFunc(next, func(c UnreadCount) bool { return c.Group == r.Group && c.StoredAs != kafka.TopicID{} })
+			copied = nil
+			continue
+		}
 		i, found := next.find(r.Group, r.StoredAs)
 		if !found {
 			next, copied = slices.Insert(next, i, UnreadCount{Group: r.Group, StoredAs: r.StoredAs, At: change.At}), nil
@@ -131,10 +145,12 @@ func (all ExpiredUnread) bounded(now kafka.Timestamp) ExpiredUnread {
 		return cmp.Or(cmp.Compare(min(a.Shown(now), 1), min(b.Shown(now), 1)), cmp.Compare(max(a.At, a.AcknowledgedAt), max(b.At, b.AcknowledgedAt)))
 	})
 	keep := slices.Repeat([]bool{true}, len(all))
+	var dropped int64
 	for ; excess > 0; order = order[1:] {
 		i, _ := all.find(order[0].Group, order[0].StoredAs)
 		keep[i] = false
 		excess -= order[0].size()
+		dropped += min(order[0].Shown(now), 1)
 	}
 	var kept ExpiredUnread
 	for i := range all {
@@ -142,5 +158,12 @@ func (all ExpiredUnread) bounded(now kafka.Timestamp) ExpiredUnread {
 			kept = append(kept, all[i])
 		}
 	}
-	return kept
+	if dropped == 0 {
+		return kept
+	}
+	tally := UnreadCount{Records: all.Dropped(now) + dropped, At: now}
+	if _, found := kept.find("", kafka.TopicID{}); found {
+		kept = kept[1:]
+	}
+	return slices.Insert(kept, 0, tally)
 }

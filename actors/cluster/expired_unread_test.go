@@ -47,3 +47,14 @@ func TestAcknowledgementsDisplaceNoCount(t *testing.T) {
 		t.Errorf("%d counts, of which %d are g's", len(all), len(all.Of("g")))
 	}
 }
+
+func TestDroppedCountsAreCounted(t *testing.T) {
+	var all ExpiredUnread
+	for i := range 100 {
+		name := fmt.Sprint(i, strings.Repeat("x", 30_000))
+		all = all.With(UnreadChange{At: kafka.Timestamp(i), Ranges: []UnreadRange{{Group: name, StoredAs: kafka.TopicID{1}, To: 5}}})
+	}
+	if kept := int64(len(all) - 1); kept == 100 || kept+all.Dropped(100) != 100 {
+		t.Errorf("%d kept, %d dropped", kept, all.Dropped(100))
+	}
+}

@@ -59,7 +59,10 @@ type (
 		Offsets   packedOffsets
 	}
 	// offsetsGone (group or shard to lag monitor) reports that the shard no longer has the group.
-	offsetsGone struct{ Key lagKey }
+	offsetsGone struct {
+		Key     lagKey
+		Deleted bool // the group no longer exists, on any node
+	}
 	// wake (timer to group) reports that a deadline has come. At identifies the timer, which may have been
 	// replaced.
 	wake struct{ At time.Time }

@@ -120,6 +120,10 @@ func (l *lagMonitor) Receive(ctx actor.Context) {
 		l.announceFaults()
 	case *offsetsGone:
 		l.remove(m.Key)
+		if m.Deleted {
+			l.forgetCounts(m.Key.group)
+			l.arm()
+		}
 	case *peerlink.Request:
 		m.Serve(ctx, peerlink.TopicInUse.With(func(topic string, reply func(bool, error)) { reply(l.topicInUse(topic), nil) }))
 	case *message.DescribeLag:
@@ -189,6 +193,9 @@ func (l *lagMonitor) update(m *offsetsChanged) {
 		} else {
 			p = l.partition(at)
 			p.groups++
+			if c.newest {
+				commits = append(commits, offsetMove{p, lag.Unknown, c.offset})
+			}
 		}
 		g.offsets[p] = c.offset
 	}

@@ -52,9 +52,9 @@ var faultKinds = [...]struct {
 	metric, unit, problem string
 }{
 	faultExpired: {health.GroupRecordsExpired, "chronik_group_topic_expired_records", "record",
-		"group %q: %s of topic %s expired unread"},
+		"group %q: up to %s of topic %s expired unread"},
 	faultExpiring: {health.GroupNearRetention, "chronik_group_topic_expiring_records", "unread record",
-		"group %q: retention will soon delete %s of topic %s"},
+		"group %q: retention will soon delete up to %s of topic %s"},
 	faultUnassigned: {health.GroupUnassigned, "chronik_group_topic_unassigned_partitions", "partition",
 		"group %q: unread records but no consumer in %s of topic %s"},
 	faultUncommitted: {health.GroupUncommitted, "chronik_group_topic_uncommitted_partitions", "partition",
@@ -79,6 +79,7 @@ type fault struct {
 type faultReport struct {
 	faults  []fault
 	omitted int // because of the limit on metric series
+	dropped int // counts of expired records, because of the limit on their memory
 }
 
 // findFaults ends a measurement: it finds the faults of the groups, and the records that have expired unread.
@@ -131,7 +132,8 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 		}
 		if p.known && offset >= 0 && (inUse || l.stoppedIn(g, count)) {
 			expired(p.retention, offset, p.retention.To)
-			if n := p.retention.Expiring(offset, int64(p.start)); n > 0 {
+			// Records that arrive with old timestamps are expiring at once, so they must stay unread for two measurements.
+			if n := p.retention.Expiring(offset, int64(p.start)); n > 0 && offset < p.earlier.ExpiringTo {
 				faults[faultKey{faultExpiring, g.id, p.topic}] += n
 			}
 		}
@@ -211,6 +213,15 @@ func (l *lagMonitor) queue(r cluster.UnreadRange) {
 	}
 }
 
+// forgetCounts removes the counts of a deleted group, so that a later group of its name does not inherit them.
+func (l *lagMonitor) forgetCounts(group string) {
+	maps.DeleteFunc(l.pendingRanges, func(r cluster.UnreadRange, _ bool) bool { return r.Group == group })
+	if len(l.node.View.Image().ExpiredUnread.Of(group)) > 0 {
+		l.queue(cluster.UnreadRange{Group: group, GroupDeleted: true})
+		l.storeExpired()
+	}
+}
+
 // storeExpired passes the queued ranges to the metadata leader. After a failure, the next measurement tries again.
 func (l *lagMonitor) storeExpired() {
 	if len(l.pendingRanges) == 0 || l.storing.Pending() {
@@ -245,7 +256,7 @@ func (l *lagMonitor) announceFaults() {
 			}
 		}
 	}
-	r, room := &faultReport{}, metric.MaxGroups
+	r, room := &faultReport{dropped: int(im.ExpiredUnread.Dropped(now))}, metric.MaxGroups
 	for key, value := range all {
 		r.faults = append(r.faults, fault{key, value})
 	}
@@ -273,7 +284,9 @@ func (f fault) condition() health.Condition {
 	why := "`chronik-server group why " + config.Quote(f.group) + "` shows the cause and the next step"
 	switch acknowledge := remedy.AcknowledgeExpired.With(f.group); f.kind {
 	case faultExpired:
-		return c.Advise("%s; delete the group if it is no longer used, or handle the loss and run %s", why, acknowledge)
+		return c.Advise("consumers with auto.offset.reset=latest also skip the retained records; `chronik-server group why %s` "+
+			"shows the reset that recovers them. Afterwards run %s, or delete the group if it is no longer used",
+			config.Quote(f.group), acknowledge)
 	case faultExpiring:
 		return c.Advise("%s; if the group has stopped for good, delete it or run %s", why, acknowledge)
 	}
@@ -287,4 +300,5 @@ func (l *lagMonitor) writeFaults(w io.Writer) {
 		metric.Sample(w, f.value, faultKinds[f.kind].metric, "group", f.group, "topic", f.topic)
 	}
 	metric.Omitted(w, "group_fault", r.omitted)
+	metric.Omitted(w, "group_expired", r.dropped)
 }

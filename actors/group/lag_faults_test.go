@@ -89,7 +89,10 @@ func TestSkipBetweenMeasurementsIsCounted(t *testing.T) {
 		"sweep=1010 commit=1500 commit=50000":                    1000,
 		"commit=500 sweep=1010 commit=1010":                      510,
 		"sweep=1010 measure commit=1500 sweep=1200":              1000,
-		"sweep=1010 unwatched measure commit=1500 sweep=1200":    1000,
+		"stop sweep=1010 measure commit=50000":                   0, // a reset
+		"join stop sweep=1010 measure":                           0,
+		"stop join stop join stop sweep=1010":                    1000,
+		"stop sweep=1010 measure join commit=1500 sweep=1200":    1000,
 		"sweep=1010 measure commit=1500 commit=50000 sweep=2000": 1000,
 	} {
 		l := newFaultTest(t, 1)
@@ -103,8 +106,10 @@ func TestSkipBetweenMeasurementsIsCounted(t *testing.T) {
 				answer = l.expiredTo(n)
 			case "commit":
 				l.commit("a", "g", 1, n)
-			case "unwatched":
+			case "stop":
 				l.stop(10)
+			case "join":
+				l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: membership{hasMembers: true}, Joins: 3})
 			case "measure":
 				l.probe(answer)
 			}
@@ -133,7 +138,9 @@ func TestStoppedGroup(t *testing.T) {
 			l.probe(message.DescribeReplicaReply{HighWatermark: 10})
 			l.store(false)
 			packed := l.stop(10)
-			l.probe(message.DescribeReplicaReply{HighWatermark: 10, Retention: lag.Retention{ExpiringTo: 20}})
+			for range 2 {
+				l.probe(message.DescribeReplicaReply{HighWatermark: 10, Retention: lag.Retention{ExpiringTo: 20}})
+			}
 			l.expectFault(faultExpiring, c.ran >= establishedAfter)
 			if l.monitor.groups[packed.Key].offsets != nil {
 				t.Error("the watch has unpacked the group")
@@ -143,11 +150,15 @@ func TestStoppedGroup(t *testing.T) {
 			l.Passed += c.stopped
 			l.store(c.acknowledged)
 			l.probe(l.expiredTo(1010))
+			l.probe(l.expiredTo(1010))
 			l.expectFault(faultExpiring, c.alarm)
 			if got := l.store(false); (got == 1000) != c.alarm {
 				t.Errorf("%d records are counted", got)
 			}
-			l.Hand(l.monitor, &offsetsGone{Key: packed.Key})
+			l.Hand(l.monitor, &offsetsGone{Key: packed.Key, Deleted: true})
+			if got := l.store(false); got != 0 {
+				t.Errorf("a new group inherits %d records", got)
+			}
 			l.monitor.announceFaults()
 			l.expectFault(faultExpiring, false)
 			l.expectFault(faultExpired, false)
@@ -185,13 +196,25 @@ func TestRatesOfConsumersThatDoNotJoin(t *testing.T) {
 		if rate, known := r.Consumed["t"]; known != (i >= 8) || (known && rate != 100) {
 			t.Fatalf("measurement %d: %+v", i, r)
 		}
-		if i >= 4 && (r.Partitions[0].Produced != 100 || r.CommitInterval != time.Minute) {
+		if i >= 4 && (r.Partitions[0].Produced != 100 || r.CommitInterval != time.Minute || len(r.KeepsUp) != 1) {
 			t.Fatalf("measurement %d: %+v", i, r)
 		}
 	}
 	l.Passed += 2 * time.Minute
 	if r := describe(); r.CommitInterval != 0 {
 		t.Errorf("after the last commit: %+v", r)
+	}
+}
+
+func TestLateCommitsDoNotKeepUp(t *testing.T) {
+	l := newFaultTest(t, 1)
+	for i := range int64(20) {
+		l.commit("a", "g", 1, i)
+		l.probe(message.DescribeReplicaReply{HighWatermark: kafka.Offset(100 + i)})
+		var r message.DescribeLagReply
+		if l.monitor.describeProgress(l.monitor.groups[lagKey{"a", "g"}], l.Monotonic(), &r); len(r.KeepsUp) > 0 {
+			t.Fatalf("measurement %d: %+v", i, r)
+		}
 	}
 }
 
@@ -249,6 +272,8 @@ func TestAbandonedTopicRaisesNoAlarm(t *testing.T) {
 	l := newFaultTest(t, 1)
 	l.commit("a", "g", 1, 3)
 	due := message.DescribeReplicaReply{HighWatermark: 10, Retention: lag.Retention{ExpiringTo: 10}}
+	l.probe(due)
+	l.expectFault(faultExpiring, false) // they may have just arrived
 	l.probe(due)
 	l.expectFault(faultExpiring, true)
 	l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: membership{hasMembers: true, topics: []string{"other"}}})

@@ -8,6 +8,7 @@ type offsetChange struct {
 	stored  [16]byte // see lagTarget
 	offset  int64
 	removed bool
+	newest  bool // its commit time is later than that of all other offsets, so it was neither loaded nor derived
 }
 
 // startReporting reports the offsets that the group has loaded, and from then on every change.
@@ -47,6 +48,6 @@ func (a *groupActor) lagKey() lagKey { return lagKey{a.shard.GetId(), a.m.id} }
 func (a *groupActor) stopReporting(ctx actor.Context) {
 	if a.reported {
 		a.reported = false
-		ctx.Send(a.lag, &offsetsGone{Key: a.lagKey()})
+		ctx.Send(a.lag, &offsetsGone{Key: a.lagKey(), Deleted: a.gone})
 	}
 }

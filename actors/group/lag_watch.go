@@ -12,6 +12,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/extension"
+	"chronik/protocol/kafka"
 	"chronik/protocol/lag"
 )
 
@@ -32,10 +33,12 @@ const (
 type lagWatch struct {
 	membership
 	active         time.Duration // when the group last had members, or committed
-	inUseUntil     time.Duration // set by a commit without members
+	inUseUntil     time.Duration // set by repeated commits without members
+	lastMemberless time.Duration // the last such commit; 0 if none
 	commitInterval time.Duration // the longest time between its commits without members; 0 until it advances that way
 	commits        bool          // it has had offsets; some applications never commit
 	joins          []time.Duration
+	stops          []time.Duration // the last times at which the group became empty, at most lag.ManyJoins
 
 	jumps  map[*lagPartition][]jump // since the last measurement, oldest first
 	stalls map[*lagPartition]stall
@@ -47,7 +50,7 @@ type lagWatch struct {
 	shareLag int64                   // as a share group last reported it; -1 if unknown
 }
 
-// offsetMove is a commit in a partition that already had an offset.
+// offsetMove is a commit in one partition. from is lag.Unknown for the first.
 type offsetMove struct {
 	partition *lagPartition
 	from, to  int64
@@ -65,6 +68,8 @@ type consumption struct {
 	total int64
 	at    time.Duration // of the last commit
 	meter rateMeter
+	// The last commits that did and did not reach the recent records; 0 if none.
+	promptAt, lateAt time.Duration
 }
 
 // stall is an offset that has not moved, although it is not at the end of its partition.
@@ -75,7 +80,8 @@ type stall struct {
 
 // inUse reports whether the group has consumers, even if they do not join or keep restarting.
 func (w *lagWatch) inUse(now time.Duration) bool {
-	return w.hasMembers || now < w.inUseUntil || w.joinsSince(now-watchFor) >= lag.ManyJoins
+	restarting := len(w.stops) == lag.ManyJoins && now-w.stops[0] <= watchFor
+	return w.hasMembers || now < w.inUseUntil || restarting
 }
 
 func (w *lagWatch) joinsSince(t time.Duration) int {
@@ -95,8 +101,11 @@ func (l *lagMonitor) setMembers(m *membersChanged) {
 	g := l.group(m.Key)
 	g.share = m.Share
 	w := l.watch(g)
+	if w.hasMembers && !m.hasMembers {
+		w.stops = append(w.stops[max(len(w.stops)+1-lag.ManyJoins, 0):], w.active)
+	}
 	w.membership = m.membership
-	w.inUseUntil, w.commitInterval = 0, 0
+	w.inUseUntil, w.lastMemberless, w.commitInterval = 0, 0, 0
 	for range m.Joins {
 		w.joins = append(w.joins[max(len(w.joins)+1-maxJoins, 0):], w.active)
 	}
@@ -115,35 +124,34 @@ func (l *lagMonitor) noteCommit(g *lagGroup, moves []offsetMove) {
 		l.memberless++
 		l.watch(g)
 	}
-	w, consuming := g.watch, true
+	w := g.watch
 	if !g.share { // a share group's offsets are polled, which is no use of the group
-		if !w.hasMembers {
-			consuming = w.noteMemberlessCommit(moves, now)
-		}
 		w.active = now
+		if !w.hasMembers && !w.noteMemberlessCommit(moves, now) {
+			return
+		}
 	}
 	for _, m := range moves {
-		if m.from == m.to || m.from < 0 {
-			continue
-		}
-		w.addJump(m, now)
-		if consuming {
+		if m.from != m.to && m.from >= 0 {
+			w.addJump(m, now)
 			w.addConsumed(m, now)
 		}
 	}
 }
 
-// noteMemberlessCommit reports whether a commit without members comes from a consumer. The first one may be a reset.
+// noteMemberlessCommit reports whether a commit without members comes from a consumer. A single one may be a reset.
 func (w *lagWatch) noteMemberlessCommit(moves []offsetMove, now time.Duration) (consuming bool) {
-	consuming = now < w.inUseUntil
-	w.inUseUntil = now + watchFor
-	switch {
-	case !consuming:
+	last := w.lastMemberless
+	w.lastMemberless = now
+	if last == 0 || now-last > watchFor {
 		w.consumed, w.commitInterval = nil, 0
-	case slices.ContainsFunc(moves, func(m offsetMove) bool { return m.to > m.from }):
-		w.commitInterval = max(w.commitInterval, now-w.active)
+		return false
 	}
-	return consuming
+	w.inUseUntil = now + watchFor
+	if slices.ContainsFunc(moves, func(m offsetMove) bool { return m.to > m.from }) {
+		w.commitInterval = max(w.commitInterval, now-last)
+	}
+	return true
 }
 
 // addJump joins commits that are less than a second apart, and those beyond maxJumps.
@@ -170,6 +178,18 @@ func (w *lagWatch) addConsumed(m offsetMove, now time.Duration) {
 	}
 	c.total += max(m.to-int64(m.partition.position(m.from)), 0)
 	c.at = now
+	switch h := m.partition.history; {
+	case h.age(kafka.Offset(m.to), now) > lag.Recent:
+		c.lateAt = now
+	case len(h) > 0 && now-h[0].at > lag.Recent: // a shorter history takes all records for recent
+		c.promptAt = now
+	}
+}
+
+// keepsUp reports whether the latest commits have all reached the recent records. Unlike the present lag, that does not
+// depend on the commit interval.
+func (c *consumption) keepsUp(now time.Duration) bool {
+	return c.promptAt > c.lateAt && (c.lateAt == 0 || now-c.lateAt > rateWindow/2)
 }
 
 // prepareWatches begins a measurement: it ends the watches of unused groups, and finds the partitions to probe for the others.
@@ -350,6 +370,19 @@ func (l *lagMonitor) describeProgress(g *lagGroup, now time.Duration, reply *mes
 		if rate := c.meter.rate(); rate >= 0 {
 			reply.Consumed[topic] = rate
 		}
+		if c.keepsUp(now) {
+			reply.KeepsUp = append(reply.KeepsUp, topic)
+		}
+	}
+	slices.Sort(reply.KeepsUp)
+	joinsSince := func(t time.Duration) int {
+		if !w.inUse(now) { // its consumers have stopped, however many they were
+			return 0
+		}
+		return w.joinsSince(t)
+	}
+	if len(g.offsets) == 0 && g.packed == "" && !g.share {
+		reply.JoinsWithoutCommit = joinsSince(now - watchFor)
 	}
 	var all []message.PartitionProgress
 	for p, offset := range l.positionsOf(g) {
@@ -358,7 +391,7 @@ func (l *lagMonitor) describeProgress(g *lagGroup, now time.Duration, reply *mes
 		}
 		x := message.PartitionProgress{Topic: p.topic, Partition: p.partition, Offset: offset, Produced: lag.Unknown}
 		if s, ok := w.stalls[p]; ok && s.offset == offset {
-			x.StalledMs, x.Joins = (now - s.since).Milliseconds(), w.joinsSince(s.since)
+			x.StalledMs, x.Joins = (now - s.since).Milliseconds(), joinsSince(s.since)
 		}
 		if p.known {
 			x.Produced = p.produced.rate()

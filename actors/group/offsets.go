@@ -28,6 +28,7 @@ func (s *offsetStore) empty() bool { return len(s.table) == 0 && len(s.pending) 
 // apply applies an offset or its tombstone. at is the record's offset.
 func (s *offsetStore) apply(f fact, at kafka.Offset) {
 	old, had := s.table.get(f.Topic, f.Partition)
+	newestBefore := s.newest
 	s.size -= s.table.bytes(f.Topic, f.Partition)
 	if f.Offset == nil {
 		s.table.remove(f.Topic, f.Partition)
@@ -47,7 +48,8 @@ func (s *offsetStore) apply(f fact, at kafka.Offset) {
 		at := topicPartition{f.Topic, f.Partition}
 		rewritten := had && c.Offset == old.Offset && c.CommittedAt == old.CommittedAt && c.TopicID == old.TopicID
 		if ok && !rewritten { // the monitor takes every report for a commit
-			s.out.offsets = append(s.out.offsets, offsetChange{topicPartition: at, stored: c.TopicID, offset: c.Offset})
+			s.out.offsets = append(s.out.offsets, offsetChange{topicPartition: at, stored: c.TopicID, offset: c.Offset,
+				newest: c.CommittedAt > newestBefore})
 		}
 		if had && (!ok || old.TopicID != c.TopicID) {
 			s.out.offsets = append(s.out.offsets, offsetChange{topicPartition: at, stored: old.TopicID, removed: true})

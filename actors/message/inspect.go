@@ -51,6 +51,9 @@ type DescribeLagReply struct {
 	Consumed   map[string]float64 // offsets per second, by topic; absent if unknown
 	// CommitInterval is 0 unless consumers keep committing without joining the group.
 	CommitInterval time.Duration
+	KeepsUp        []string // the topics in which the latest commits have reached the recent records
+	// JoinsWithoutCommit counts the recent starts of consumers in a group that has no offsets.
+	JoinsWithoutCommit int
 }
 
 // PartitionProgress is what a group's coordinator has lately seen in one partition.

@@ -1,7 +1,12 @@
 package lag
 
+import "time"
+
 // Unknown stands for a lag or an offset that is not known.
 const Unknown = -1
+
+// Recent is the age up to which an unread record is no sign of trouble.
+const Recent = 10 * time.Second
 
 // ManyJoins is how many consumer starts without progress show a crash loop.
 const ManyJoins = 3

@@ -42,6 +42,9 @@ type NodeLagFacts struct {
 	History  []LagPoint                  `json:"history,omitempty"`  // empty if it covers a hidden topic
 	// CommitIntervalMs is 0 unless consumers keep committing without joining the group.
 	CommitIntervalMs int64 `json:"commit_interval_ms,omitempty"`
+	// KeepsUp and JoinsWithoutCommit are as in message.DescribeLagReply.
+	KeepsUp            []string `json:"keeps_up,omitempty"`
+	JoinsWithoutCommit int      `json:"joins_without_commit,omitempty"`
 	// AllVisible is set if the caller may describe all topics of the group. Otherwise Fetchers may lack its connections.
 	AllVisible bool `json:"all_visible,omitempty"`
 }
@@ -76,8 +79,10 @@ type OpenTransaction struct {
 type Fetcher struct {
 	LagClient
 	IdleMs        int64 `json:"idle_ms"` // since the last fetch; -1 if none of them has fetched
-	Throttled     bool  `json:"throttled,omitempty"`
 	ReadCommitted bool  `json:"read_committed,omitempty"`
+	// ThrottledIn has the topics in which a quota throttles the client. Applications may share a client id and a host, so
+	// it omits a topic that another principal fetches unthrottled.
+	ThrottledIn []string `json:"throttled_in,omitempty"`
 }
 
 // LagPoint is a group's lag at the end of a minute.

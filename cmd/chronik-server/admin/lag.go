@@ -142,10 +142,14 @@ func (d *GroupDescription) SumLag() {
 }
 
 func (o committed) lagIn(log span) int64 {
-	if o.lag >= 0 {
-		return o.lag
+	retained := lag.Of(o.offset, log.start, log.end)
+	switch {
+	case o.lag < 0:
+		return retained
+	case retained >= 0 && o.offset < log.start: // an idle share group has not noticed the new log start
+		return min(o.lag, retained)
 	}
-	return lag.Of(o.offset, log.start, log.end)
+	return o.lag
 }
 
 // logRanges holds the metadata, and the start and end offsets, of some partitions.
@@ -162,6 +166,7 @@ func (svc *OffsetService) logRanges(ctx context.Context, set kadm.TopicsSet) log
 	return logRanges{m.Topics, svc.client.Records.bounds(ctx, m.Topics, partitionsOf(set))}
 }
 
+// deleted is also true without a name, as in the assignment of a topic whose id no longer exists.
 func (l logRanges) deleted(p TopicPartition) bool {
-	return errors.Is(l.topics[p.Topic].Err, kerr.UnknownTopicOrPartition)
+	return p.Topic == "" || errors.Is(l.topics[p.Topic].Err, kerr.UnknownTopicOrPartition)
 }

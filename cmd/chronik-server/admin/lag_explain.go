@@ -28,8 +28,10 @@ import (
 type Unread struct {
 	// Uncommitted is the number of records in those partitions of the group's topics in which it has no offset.
 	Uncommitted int64 `json:"uncommitted"`
-	// Expired is the number that retention deleted before the group had committed them, since the last acknowledgement.
+	// Expired is an upper bound on the number that retention deleted before the group had committed them, since the last acknowledgement.
 	Expired int64 `json:"expired"`
+	// BeyondEnd is the number of partitions in which the group's offset is beyond the end, so that it will skip records.
+	BeyondEnd int64 `json:"beyond_end"`
 }
 
 // Summary lists the counts that are above 0. It is empty if there are none.
@@ -39,7 +41,10 @@ func (u Unread) Summary() string {
 		parts = append(parts, fmt.Sprintf("%d without an offset", u.Uncommitted))
 	}
 	if u.Expired > 0 {
-		parts = append(parts, fmt.Sprintf("%d expired", u.Expired))
+		parts = append(parts, fmt.Sprintf("up to %d expired", u.Expired))
+	}
+	if u.BeyondEnd > 0 {
+		parts = append(parts, "an offset beyond the end")
 	}
 	return strings.Join(parts, ", ")
 }
@@ -47,6 +52,8 @@ func (u Unread) Summary() string {
 // Explanation says why a group is behind.
 type Explanation struct {
 	Unread
+	// Unassigned has the partitions of the group's topics that have neither an offset nor an owner.
+	Unassigned []PartitionLag `json:"unassigned"`
 	// Findings has the cause of the lag, and then any losses.
 	Findings []lagcause.Finding `json:"findings"`
 	// History has the lag in each minute of the last hour, if the coordinator serves a console.
@@ -176,7 +183,9 @@ func (f *nodeLagFacts) member(m Member) lagcause.Member {
 	out := lagcause.Member{ClientID: m.ClientID, Host: m.Host, Assigned: len(m.Assignment), Silent: lagcause.Never}
 	seen := f.fetchers[admincall.LagClient{ID: m.ClientID, Host: m.Host}]
 	for _, x := range seen {
-		out.Throttled, out.ReadCommitted = out.Throttled || x.Throttled, out.ReadCommitted || x.ReadCommitted
+		throttled := slices.ContainsFunc(m.Assignment, func(p TopicPartition) bool { return slices.Contains(x.ThrottledIn, p.Topic) })
+		out.Throttled = out.Throttled || throttled
+		out.ReadCommitted = out.ReadCommitted || x.ReadCommitted
 		if x.IdleMs >= 0 {
 			out.Silent = min(out.Silent, time.Duration(x.IdleMs)*time.Millisecond)
 		}
@@ -187,9 +196,8 @@ func (f *nodeLagFacts) member(m Member) lagcause.Member {
 	return out
 }
 
-// addSubscribed adds to d the partitions of its topics in which it has neither an offset nor an owner. It reports whether
-// it could list all topics that the user may describe.
-func (svc *GroupService) addSubscribed(ctx context.Context, d *GroupDescription) (complete bool) {
+// findUnassigned returns Explanation.Unassigned, and whether it could list all topics that the user may describe.
+func (svc *GroupService) findUnassigned(ctx context.Context, d *GroupDescription) (found []PartitionLag, complete bool) {
 	visible, listed := map[string]bool{}, map[TopicPartition]bool{}
 	for _, x := range d.Offsets {
 		visible[x.Topic], listed[x.TopicPartition] = true, true
@@ -203,7 +211,7 @@ func (svc *GroupService) addSubscribed(ctx context.Context, d *GroupDescription)
 	}
 	maps.DeleteFunc(visible, func(_ string, ok bool) bool { return !ok })
 	if len(visible) == 0 {
-		return true
+		return list(found), true
 	}
 	m, err := svc.client.Metadata(ctx, sortedKeys(visible)...)
 	complete = err == nil
@@ -219,19 +227,27 @@ func (svc *GroupService) addSubscribed(ctx context.Context, d *GroupDescription)
 		}
 	})
 	for p, log := range svc.client.Records.bounds(ctx, m.Topics, partitionsOf(missing)) {
-		d.Offsets = append(d.Offsets, PartitionLag{TopicPartition: p, Offset: -1, StartOffset: log.start, EndOffset: log.end,
+		found = append(found, PartitionLag{TopicPartition: p, Offset: -1, StartOffset: log.start, EndOffset: log.end,
 			Lag: lag.Unknown, LagSeconds: lag.Unknown, Members: []string{}})
 	}
-	slices.SortFunc(d.Offsets, func(a, b PartitionLag) int { return a.compare(b.TopicPartition) })
-	return complete
+	slices.SortFunc(found, byPartition)
+	return list(found), complete
 }
 
-// Explain completes a description with the partitions that the group overlooks, and with its Explanation. Whatever cannot
-// be found out is left unknown.
+func byPartition(a, b PartitionLag) int { return a.compare(b.TopicPartition) }
+
+// AllPartitions returns Offsets and Why.Unassigned together, in order.
+func (d *GroupDescription) AllPartitions() []PartitionLag {
+	return slices.SortedFunc(slices.Values(slices.Concat(d.Offsets, d.Why.Unassigned)), byPartition)
+}
+
+// Explain sets a description's Why. Whatever cannot be found out is left unknown.
 func (svc *GroupService) Explain(ctx context.Context, d *GroupDescription) {
-	complete := svc.addSubscribed(ctx, d)
+	unassigned, complete := svc.findUnassigned(ctx, d)
+	e := &Explanation{Unassigned: unassigned}
+	d.Why = e
 	req := admincall.LagFactsRequest{Groups: []string{d.Name}, Explain: &d.Name, Partitions: map[string][]int32{}}
-	for _, x := range d.Offsets {
+	for _, x := range d.AllPartitions() {
 		if x.Lag != 0 || x.Offset < x.StartOffset {
 			req.Partitions[x.Topic] = append(req.Partitions[x.Topic], x.Partition)
 		}
@@ -243,20 +259,25 @@ func (svc *GroupService) Explain(ctx context.Context, d *GroupDescription) {
 		}
 	}
 	nodes := svc.lagFacts(ctx, req, d.Coordinator)
-	e := &Explanation{History: list(nodes.coordinator.History)}
+	e.History = list(nodes.coordinator.History)
 	facts := d.facts(nodes)
 	if !complete {
 		facts.Incomplete, e.Uncommitted = true, lag.Unknown
 	}
 	facts.Expired, e.Expired = nodes.expiredOf(d.Name, d.deletedOffsets())
 	svc.nameTransactions(ctx, facts.Partitions)
-	for _, x := range d.Offsets {
+	for _, x := range d.AllPartitions() {
 		if x.Offset < 0 {
 			e.addUncommitted(span{start: x.StartOffset, end: x.EndOffset})
+		} else if x.beyondEnd() {
+			e.BeyondEnd++
 		}
 	}
 	e.Findings = lagcause.Diagnose(facts)
-	d.Why = e
+}
+
+func (x PartitionLag) beyondEnd() bool {
+	return x.EndOffset >= 0 && x.Offset > x.EndOffset && x.DelayMs == 0
 }
 
 func (u *Unread) addUncommitted(log span) {
@@ -280,6 +301,7 @@ func (d *GroupDescription) deletedOffsets() map[TopicPartition]int64 {
 
 func (d *GroupDescription) facts(nodes *nodeLagFacts) lagcause.Facts {
 	f := lagcause.Facts{Group: d.Name, Type: d.Type, State: d.State, Measured: nodes.measured, Consumed: nodes.coordinator.Consumed,
+		KeepsUp: nodes.coordinator.KeepsUp, JoinsWithoutCommit: nodes.coordinator.JoinsWithoutCommit,
 		CommitInterval: time.Duration(nodes.coordinator.CommitIntervalMs) * time.Millisecond}
 	index, subscribed := map[string]int{}, map[string]bool{}
 	for i, m := range d.Members {
@@ -295,16 +317,19 @@ func (d *GroupDescription) facts(nodes *nodeLagFacts) lagcause.Facts {
 	for _, p := range nodes.coordinator.Progress {
 		progress[TopicPartition{p.Topic, p.Partition}] = p
 	}
-	for _, x := range d.Offsets {
+	for _, x := range d.AllPartitions() {
 		log := nodes.partitions[x.TopicPartition]
 		p := lagcause.Partition{Topic: x.Topic, Index: x.Partition, Offset: x.Offset, Next: max(x.Offset, x.StartOffset), End: x.EndOffset,
 			Unread: x.Lag, Age: time.Duration(x.LagSeconds * float64(time.Second)), Subscribed: subscribed[x.Topic], Produced: -1,
-			BeyondEnd: x.Offset > x.EndOffset && x.DelayMs == 0, Expiring: log.Retention.Expiring(x.Offset, x.StartOffset),
+			BeyondEnd: x.beyondEnd(), Expiring: log.Retention.Expiring(x.Offset, x.StartOffset),
 			Retention: time.Duration(min(log.RetentionMs, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond}
 		if x.Offset < 0 {
 			p.Unread = lag.Of(0, x.StartOffset, x.EndOffset)
 		} else {
-			countedTo := nodes.expired[d.Name][x.Topic].CountedTo[x.Partition]
+			count := nodes.expired[d.Name][x.Topic]
+			countedTo := count.CountedTo[x.Partition]
+			resumed := count.Records > 0 && countedTo > 0 && x.Offset > x.StartOffset
+			p.Overtaken = (x.Offset < x.StartOffset || resumed) && x.StartOffset < x.EndOffset && d.Type != "share"
 			p.Deleted = log.Retention.Unexplained(max(x.Offset, countedTo), x.StartOffset)
 		}
 		if x.OnlyMarkers {
@@ -331,7 +356,7 @@ func (d *GroupDescription) facts(nodes *nodeLagFacts) lagcause.Facts {
 func (svc *GroupService) nameTransactions(ctx context.Context, partitions []lagcause.Partition) {
 	open := map[int64][]*lagcause.Transaction{}
 	for _, p := range partitions {
-		if t := p.Transaction; t != nil && t.Age >= lagcause.Recent {
+		if t := p.Transaction; t != nil && t.Age >= lag.Recent {
 			open[t.ProducerID] = append(open[t.ProducerID], t)
 		}
 	}

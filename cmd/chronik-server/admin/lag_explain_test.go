@@ -18,6 +18,12 @@ func TestBacklogWithoutMetadataIsUnknown(t *testing.T) {
 	}
 }
 
+func TestShareLagOmitsDeletedRecords(t *testing.T) {
+	if got := (committed{offset: 1, lag: 45}).lagIn(span{start: 41, end: 46}); got != 5 {
+		t.Errorf("lag %d", got)
+	}
+}
+
 func TestLagRequestsFitTheirLimit(t *testing.T) {
 	const n = 30_000
 	req := admincall.LagFactsRequest{Explain: new("g"), Partitions: map[string][]int32{}}

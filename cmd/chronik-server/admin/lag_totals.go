@@ -139,7 +139,7 @@ type GroupBacklog struct {
 
 // UnknownBacklog returns a group without its figures.
 func UnknownBacklog(g Group) GroupBacklog {
-	return GroupBacklog{g, lag.Unknown, Unread{lag.Unknown, lag.Unknown}}
+	return GroupBacklog{g, lag.Unknown, Unread{lag.Unknown, lag.Unknown, lag.Unknown}}
 }
 
 // Backlogs returns a row for each group, in order. The result is valid even with an error. It sends a few requests for
@@ -152,12 +152,13 @@ func (svc *OffsetService) Backlogs(ctx context.Context, groups []Group) ([]Group
 	}
 	err := inChunks(svc.client.Groups.permitted(ctx, acl.Describe, groups...), func(chunk []Group) error {
 		offsets, err := svc.committedByGroup(ctx, chunk)
-		return cmp.Or(err, svc.fillBacklogs(ctx, offsets, rows))
+		return cmp.Or(err, svc.fillBacklogs(ctx, offsets, rows, ""))
 	})
 	return all, err
 }
 
-func (svc *OffsetService) fillBacklogs(ctx context.Context, offsets groupOffsets, rows map[string]*GroupBacklog) (err error) {
+// fillBacklogs fills in the rows of the groups in offsets. Unless topic is empty, only its expired records count.
+func (svc *OffsetService) fillBacklogs(ctx context.Context, offsets groupOffsets, rows map[string]*GroupBacklog, topic string) (err error) {
 	logs := svc.logsOf(ctx, offsets)
 	deleted, anyDeleted := map[string]map[TopicPartition]int64{}, map[TopicPartition]int64{}
 	for name, own := range offsets {
@@ -165,26 +166,37 @@ func (svc *OffsetService) fillBacklogs(ctx context.Context, offsets groupOffsets
 		err = cmp.Or(err, unavailable)
 		rows[name].Lag, rows[name].Uncommitted = total, logs.uncommitted(own)
 		deleted[name] = map[TopicPartition]int64{}
+		var beyondEnd int64
 		for p, o := range own {
-			if o.offset >= 0 && o.offset < logs.bounds[p].start {
+			switch log, ok := logs.bounds[p]; {
+			case !ok || log.end < 0 || o.offset < 0:
+			case o.offset < log.start:
 				deleted[name][p], anyDeleted[p] = o.offset, o.offset
+			case o.offset > log.end:
+				beyondEnd++
 			}
+		}
+		if unavailable == nil || beyondEnd > 0 {
+			rows[name].BeyondEnd = beyondEnd
 		}
 	}
 	req := admincall.LagFactsRequest{Groups: sortedKeys(offsets), Partitions: partitionsByTopic(anyDeleted)}
 	nodes := svc.client.Groups.lagFacts(ctx, req, AllNodes)
 	for name := range offsets {
-		_, rows[name].Expired = nodes.expiredOf(name, deleted[name])
+		byTopic, total := nodes.expiredOf(name, deleted[name])
+		if topic != "" && total >= 0 {
+			total = byTopic[topic]
+		}
+		rows[name].Expired = total
 	}
 	return err
 }
 
 // TopicConsumer is a group's use of one topic. Unknown numbers are -1.
 type TopicConsumer struct {
-	Group
+	GroupBacklog
 	// MemberCount counts the members to which partitions of the topic are assigned.
-	MemberCount int   `json:"member_count"`
-	Lag         int64 `json:"lag"`
+	MemberCount int `json:"member_count"`
 }
 
 // TopicConsumers returns those of the groups that have offsets or assignments in a topic. With an error, it returns
@@ -205,13 +217,16 @@ func (svc *OffsetService) topicConsumers(ctx context.Context, topic string, grou
 	for _, own := range offsets {
 		maps.DeleteFunc(own, func(p TopicPartition, _ committed) bool { return p.Topic != topic })
 	}
-	logs := svc.logsOf(ctx, offsets)
+	all, rows := make([]TopicConsumer, len(groups)), map[string]*GroupBacklog{}
+	for i, g := range groups {
+		all[i].GroupBacklog = UnknownBacklog(g)
+		rows[g.Name] = &all[i].GroupBacklog
+	}
+	unavailable := svc.fillBacklogs(ctx, offsets, rows, topic)
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
-	all, errs := make([]TopicConsumer, len(groups)), make([]error, len(groups))
+	errs := make([]error, len(groups))
 	parallel(len(groups), concurrency, func(i int) {
-		all[i].Group = groups[i]
-		all[i].Lag, errs[i] = logs.totalLag(offsets[groups[i].Name])
 		if groups[i].State == "Empty" {
 			return
 		}
@@ -226,5 +241,5 @@ func (svc *OffsetService) topicConsumers(ctx context.Context, topic string, grou
 		}
 	})
 	all = slices.DeleteFunc(all, func(g TopicConsumer) bool { return g.MemberCount <= 0 && len(offsets[g.Name]) == 0 })
-	return all, cmp.Or(err, cmp.Or(errs...))
+	return all, cmp.Or(err, unavailable, cmp.Or(errs...))
 }

@@ -98,10 +98,11 @@ func (c *call) describeGroup() (out groupView, err error) {
 		return out, err
 	}
 	out.GroupDescription, out.MemberCount = *d, len(d.Members)
-	if _, out.paging, err = pageOf(c, make([]struct{}, max(len(d.Members), len(d.Offsets))), nil); err != nil {
+	if _, out.paging, err = pageOf(c, make([]struct{}, max(len(d.Members), len(d.Offsets), len(d.Why.Unassigned))), nil); err != nil {
 		return out, err
 	}
 	out.Members, out.Offsets = slice(d.Members, out.Page), slice(d.Offsets, out.Page)
+	out.Why.Unassigned = slice(d.Why.Unassigned, out.Page)
 	c.optional(map[string]func(context.Context) error{"rebalances": func(ctx context.Context) (err error) {
 		out.History, err = c.history(ctx, d.Group)
 		return err

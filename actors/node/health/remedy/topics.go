@@ -45,6 +45,11 @@ var (
 		Command: "group reset {GROUP} --topic {TOPIC} --to-time {TIME}",
 		When:    "A group's offsets are beyond the end of a topic. The command asks.",
 	}
+	ResetToStart = Safe{
+		Name:    "reset-to-start",
+		Command: "group reset {GROUP} --topic {TOPIC}:{PARTITIONS} --to-start",
+		When:    "Consumers would skip retained records. The command asks.",
+	}
 	SetTopicConfig = Safe{
 		Name:    "set-topic-config",
 		Command: "topic alter {TOPIC} --config {KEY}={VALUE}",
@@ -100,4 +105,4 @@ var (
 
 var topicRows = []Entry{PreviewTrim, Trim, TrimAll, DeleteTopic, RestoreTopic, SetTopicConfig,
 	NameTable, PublishTables, ReplaceEntry,
-	FreezeTable, RepairTable, DropTable, AbortHanging, AbortTransaction, UndoReset, AcknowledgeExpired, ResetGroup}
+	FreezeTable, RepairTable, DropTable, AbortHanging, AbortTransaction, UndoReset, AcknowledgeExpired, ResetGroup, ResetToStart}

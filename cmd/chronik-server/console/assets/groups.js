@@ -18,13 +18,14 @@ export const groupColumns = [
 /** A group's lag, with the unread records that it omits. */
 export const backlog = g => [count(g.lag),
   g.uncommitted > 0 && h('div', badge(`${count(g.uncommitted)} without an offset`, 'warning')),
-  g.expired > 0 && h('div', badge(`${count(g.expired)} expired`, 'warning'))];
+  g.expired > 0 && h('div', badge(`up to ${count(g.expired)} expired`, 'warning')),
+  g.beyond_end > 0 && h('div', badge('offset beyond the end', 'warning'))];
 
 export function consumersTab(view, topic) {
   return listing(view, `${topicPath(topic)}/consumers`, [
     ...groupColumns,
     ['Members reading', g => count(g.member_count), 'number.optional', 'member_count'],
-    ['Lag in this topic', g => count(g.lag), 'number', 'lag'],
+    ['Lag in this topic', backlog, 'number', 'lag'],
   ], () => 'No group that you may see reads this topic. Consumers without a group are not listed.');
 }
 
@@ -142,7 +143,7 @@ function statusTab(view, id, described) {
       g.why.findings.map(finding),
       tiles({'Lag in records': count(g.lag), 'Lag in time': duration(g.lag_seconds),
         ...g.why.uncommitted > 0 && {'Without an offset': count(g.why.uncommitted)},
-        ...g.why.expired > 0 && {'Expired unread': count(g.why.expired)},
+        ...g.why.expired > 0 && {'Expired unread': `up to ${count(g.why.expired)}`},
         ...delayed && {'Not due yet': count(g.waiting ?? 0)}, State: g.state, Type: g.type, Members: count(g.member_count)}),
       visibleOnly() && later(visibleOnly()),
       later(lag),
@@ -161,7 +162,7 @@ function statusTab(view, id, described) {
         ...delayed ? [['Not due yet', o => o.delay_ms || o.waiting ? count(o.waiting ?? 0) : '', 'number'],
           ['Delay', o => o.delay_ms ? duration(o.delay_ms / 1000) : '', 'number']] : [],
         ['', o => may('READ', 'group') && action('Reset', () => resetOffsets(view, id, o), 'link'), 'number'],
-      ], g.offsets, session.user ? 'No committed offsets in the topics that you may see.' : 'No committed offsets.', view),
+      ], [...g.offsets, ...g.why.unassigned], session.user ? 'No committed offsets in the topics that you may see.' : 'No committed offsets.', view),
       pager(view, g)),
       g.history && later(card('Rebalances', timeline(g.history))),
     ];

@@ -94,8 +94,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value }} records of {{ $labels.topic }} expired before group {{ $labels.group }} read them"
-          description: Run chronik-server group acknowledge once the loss is handled, or delete the group if it is no longer used.
+          summary: "Up to {{ $value }} records of {{ $labels.topic }} expired before group {{ $labels.group }} read them"
+          description: Its consumers may also skip retained records. Follow chronik-server group why before you start them, or delete the group if it is no longer used.
       - alert: ChronikConsumerNearRetention
         expr: chronik_group_topic_expiring_records > 0
         for: 2m
@@ -111,7 +111,7 @@ groups:
           severity: warning
         annotations:
           summary: "No member of group {{ $labels.group }} reads {{ $value }} partitions of {{ $labels.topic }}"
-          description: Restart one consumer, so that the group rebalances.
+          description: A restart alone may skip their records. Run chronik-server group why for the next step.
       - alert: ChronikPartitionsUncommitted
         expr: chronik_group_topic_uncommitted_partitions > 0
         for: 10m

@@ -155,14 +155,15 @@ func describeGroup(r *command.Run) error {
 		s.Line("group %s (%s): %s, %s, coordinator %d", g.Name, g.Type, g.State, term.Plural(len(g.Members), "member"),
 			g.Coordinator)
 		printLines(s, g.Stuck.Lines())
-		if len(g.Offsets) > 0 {
+		partitions := g.AllPartitions()
+		if len(partitions) > 0 {
 			s.Line("lag: %s", lagText(g))
 			printFindings(s, g.Why)
 			printDelayed(s, delayedTopics(g))
 			s.Line("")
 			s.Row("TOPIC", "PARTITION", "OFFSET", "END", "LAG", "LAG TIME", "MEMBER")
 		}
-		for _, x := range g.Offsets {
+		for _, x := range partitions {
 			s.Row(x.Topic, x.Partition, term.CountText(x.Offset), term.CountText(x.EndOffset), term.CountText(x.Lag),
 				ageText(x.LagSeconds), strings.Join(x.Members, ", "))
 		}

@@ -83,7 +83,7 @@ func acknowledgeExpired(r *command.Run) error {
 			s.Line("acknowledged group %s, which has no expired records", name)
 		}
 		for _, topic := range slices.Sorted(maps.Keys(counts)) {
-			s.Line("acknowledged %s of topic %s", term.Plural(counts[topic], "expired record"), topic)
+			s.Line("acknowledged up to %s of topic %s", term.Plural(counts[topic], "expired record"), topic)
 		}
 	})
 }

@@ -48,8 +48,6 @@ const (
 )
 
 const (
-	// Recent is the lag in time that ordinary commit intervals explain.
-	Recent = 10 * time.Second
 	// silentFor is how long a member may go without a fetch, and stalledFor without a commit.
 	silentFor  = 30 * time.Second
 	stalledFor = time.Minute
@@ -84,7 +82,7 @@ func Diagnose(f Facts) []Finding {
 	}
 	slices.SortStableFunc(d.behind, func(a, b *Partition) int { return cmp.Compare(b.Unread, a.Unread) })
 	var all []Finding
-	for _, rule := range []func() *Finding{d.unavailable, d.beyondEnd, d.caughtUp, d.restarting, d.noMembers, d.rebalancing,
+	for _, rule := range []func() *Finding{d.unavailable, d.beyondEnd, d.restarting, d.caughtUp, d.noMembers, d.rebalancing,
 		d.unassigned, d.openTransaction, d.quota, d.notFetching, d.stalled, d.pace, d.noOffset, d.unknown} {
 		if cause := rule(); cause != nil {
 			all = append(all, *cause)
@@ -151,6 +149,22 @@ func (m *Member) String() string {
 	return fmt.Sprintf("client %q on %s", m.ClientID, strings.TrimPrefix(m.Host, "/"))
 }
 
+// position returns the committed offset. Without one, it returns the offset of the first unread record.
+func (p *Partition) position() int64 {
+	if p.Offset < 0 {
+		return p.Next
+	}
+	return p.Offset
+}
+
+func roughly(d time.Duration) string {
+	const day = 24 * time.Hour
+	if d < 2*day {
+		return term.Roughly(d)
+	}
+	return term.Plural(int64(d.Round(day)/day), "day")
+}
+
 // showRecord returns the command that prints a partition's first unread record.
 func showRecord(p *Partition) string {
 	options := fmt.Sprintf("--partition %d --offset %d --max 1", p.Index, p.Next)
@@ -192,13 +206,16 @@ func (d *diagnosis) caughtUp() *Finding {
 }
 
 func (d *diagnosis) restarting() *Finding {
+	if n := d.JoinsWithoutCommit; n >= lag.ManyJoins && n > len(d.Members) {
+		return found(Restarting, "consumers have started %d times without a first commit", n).advise("read their logs")
+	}
 	stuck := where(d.behind, func(p *Partition) bool { return p.Joins >= lag.ManyJoins && p.Joins > len(d.Members) })
 	if len(stuck) == 0 {
 		return nil
 	}
 	p := stuck[0]
 	return found(Restarting, "consumers have started %d times in %s without passing offset %d of %s", p.Joins,
-		term.Roughly(p.Stalled), p.Next, names(stuck)).
+		roughly(p.Stalled), p.position(), names(stuck)).
 		advise("read their logs; a record from that offset on may crash them: %s", showRecord(p))
 }
 
@@ -206,21 +223,50 @@ func (d *diagnosis) noMembers() *Finding {
 	if len(d.Members) > 0 || d.CommitInterval > 0 {
 		return nil
 	}
-	return found(NoMembers, "the group has no members, and has %s", unread(d.behind)).advise("start its consumers")
+	f := found(NoMembers, "the group has no members, and has %s", unread(d.behind))
+	if passed := where(d.behind, func(p *Partition) bool { return p.Overtaken && p.Offset < p.Next }); len(passed) > 0 {
+		return f.advise("run %s before you start its consumers; with auto.offset.reset=latest they would skip these records",
+			d.resetToStart(passed))
+	}
+	return f.advise("start its consumers")
 }
 
-// ordinaryLag returns the lag in time that the group's commit interval explains.
-func (d *diagnosis) ordinaryLag() time.Duration { return Recent + d.CommitInterval }
+// resetToStart returns the commands that move the group to the start of some partitions, one for each topic.
+func (d *diagnosis) resetToStart(partitions []*Partition) remedy.Advice {
+	byTopic := map[string][]string{}
+	for _, p := range slices.SortedFunc(slices.Values(partitions), func(a, b *Partition) int { return cmp.Compare(a.Index, b.Index) }) {
+		byTopic[p.Topic] = append(byTopic[p.Topic], fmt.Sprint(p.Index))
+	}
+	var all remedy.Advice
+	for i, topic := range slices.Sorted(maps.Keys(byTopic)) {
+		reset := remedy.ResetToStart.With(d.Group, topic, strings.Join(byTopic[topic], ","))
+		if i == 0 {
+			all = remedy.Advise("%s", reset)
+		} else {
+			all = remedy.Advise("%s and %s", all, reset)
+		}
+	}
+	return all
+}
+
+// recovery returns the next step after a loss. A consumer that resets its position may skip the retained records too, and
+// its commit does not tell whether it did.
+func (d *diagnosis) recovery() remedy.Advice {
+	const restore = "recover the deleted records from their source or a backup, if they matter"
+	overtaken := d.all(func(p *Partition) bool { return p.Overtaken })
+	if len(overtaken) == 0 {
+		return remedy.Advise(restore)
+	}
+	return remedy.Advise("consumers with auto.offset.reset=latest also skip the retained records: to read those, stop them and run %s; %s",
+		d.resetToStart(overtaken), restore)
+}
 
 func (d *diagnosis) rebalancing() *Finding {
 	if !slices.Contains([]string{"PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "NotReady"}, d.State) {
 		return nil
 	}
-	f := found(Rebalancing, "the group is rebalancing (%s)", d.State)
-	if !d.Measured {
-		return f.advise("if that lasts, look for a consumer that exceeds max.poll.interval.ms")
-	}
-	return f.advise("if that lasts, `chronik-server group why %s` shows which member it waits for", config.Quote(d.Group))
+	return found(Rebalancing, "the group is rebalancing (%s)", d.State).
+		advise("if that lasts, look for a consumer that exceeds max.poll.interval.ms")
 }
 
 func (d *diagnosis) unassigned() *Finding {
@@ -229,8 +275,13 @@ func (d *diagnosis) unassigned() *Finding {
 		return nil
 	}
 	if subscribed := where(ownerless, func(p *Partition) bool { return p.Subscribed }); len(subscribed) > 0 {
-		return found(Unassigned, "no member is assigned %s, with %s", names(subscribed), unread(subscribed)).
-			advise("restart one consumer, so that the group rebalances; some clients do not notice new partitions")
+		f := found(Unassigned, "no member is assigned %s, with %s", names(subscribed), unread(subscribed))
+		unstarted := d.all(func(p *Partition) bool { return p.Subscribed && len(p.Owners) == 0 && p.Offset < 0 })
+		if len(unstarted) > 0 {
+			return f.advise("stop the consumers, run %s, and start them; after a restart alone, auto.offset.reset=latest would skip the records",
+				d.resetToStart(unstarted))
+		}
+		return f.advise("restart one consumer, so that the group rebalances; some clients do not notice new partitions")
 	}
 	if len(ownerless) < len(d.behind) { // an old topic must not hide why the others are behind
 		d.behind = where(d.behind, func(p *Partition) bool { return len(p.Owners) > 0 })
@@ -243,13 +294,13 @@ func (d *diagnosis) unassigned() *Finding {
 func (d *diagnosis) openTransaction() *Finding {
 	for _, p := range d.behind {
 		t := p.Transaction
-		if t == nil || t.Age < Recent {
+		if t == nil || t.Age < lag.Recent {
 			continue
 		}
 		// The offset before the transaction may be a marker, which consumers need not commit.
 		waits := d.owner(p, func(m *Member) bool { return m.ReadCommitted }) != nil && (p.Next == t.Offset || p.Next == t.Offset-1)
 		if d.Type == "share" { // its isolation level is a config of the group
-			waits = p.Next == t.Offset && p.Stalled >= Recent && d.owner(p, func(m *Member) bool { return m.Silent < silentFor }) != nil
+			waits = p.Next == t.Offset && p.Stalled >= lag.Recent && d.owner(p, func(m *Member) bool { return m.Silent < silentFor }) != nil
 		}
 		if !waits {
 			continue
@@ -258,7 +309,7 @@ func (d *diagnosis) openTransaction() *Finding {
 		if t.ID != "" {
 			name = fmt.Sprintf("%q", t.ID)
 		}
-		f := found(OpenTransaction, "transaction %s has been open for %s, and holds up %s at offset %d", name, term.Roughly(t.Age), p, t.Offset)
+		f := found(OpenTransaction, "transaction %s has been open for %s, and holds up %s at offset %d", name, roughly(t.Age), p, t.Offset)
 		if t.ID == "" {
 			return f.advise("have its producer commit; `chronik-server transaction list` names it to those who may describe it")
 		}
@@ -270,7 +321,8 @@ func (d *diagnosis) openTransaction() *Finding {
 func (d *diagnosis) quota() *Finding {
 	for _, p := range d.behind {
 		if m := d.owner(p, func(m *Member) bool { return m.Throttled }); m != nil {
-			return found(Quota, "a quota throttles %s", m).advise("ask for a higher quota; `chronik-server quota list` shows them")
+			return found(Quota, "a quota throttles %s", m).
+				advise("ask an administrator for a higher quota; `chronik-server user whoami` shows those of a login")
 		}
 	}
 	return nil
@@ -286,7 +338,7 @@ func (d *diagnosis) notFetching() *Finding {
 		if m.Silent != Never {
 			silent = m.Silent
 		}
-		return found(NotFetching, "%s sends heartbeats, but has not fetched for %s; %s stays at offset %d", m, term.Roughly(silent), p, p.Next).
+		return found(NotFetching, "%s sends heartbeats, but has not fetched for %s; %s stays at offset %d", m, roughly(silent), p, p.position()).
 			advise("see whether it hangs or has paused the partition, and restart it; %s shows its next record", showRecord(p))
 	}
 	return nil
@@ -300,7 +352,7 @@ func (d *diagnosis) stalled() *Finding {
 		return nil
 	}
 	p := stuck[0]
-	return found(Stalled, "%s has stayed at offset %d for %s; the reason is unknown", p, p.Next, term.Roughly(p.Stalled)).
+	return found(Stalled, "%s has stayed at offset %d for %s; the reason is unknown", p, p.position(), roughly(p.Stalled)).
 		advise("see whether its consumer commits, or fails on this record: %s", showRecord(p))
 }
 
@@ -315,8 +367,10 @@ func (d *diagnosis) noOffset() *Finding {
 
 func (d *diagnosis) unknown() *Finding {
 	switch {
-	case !slices.ContainsFunc(d.behind, func(p *Partition) bool { return p.Age < 0 || p.Age > d.ordinaryLag() }):
-		return found(KeepingUp, "the group keeps up: its oldest unread record is under %v old", d.ordinaryLag().Round(time.Second))
+	case !slices.ContainsFunc(d.behind, func(p *Partition) bool { return p.Age < 0 || p.Age > lag.Recent }):
+		return found(KeepingUp, "the group keeps up: its oldest unread record is under %v old", lag.Recent)
+	case !slices.ContainsFunc(d.behind, func(p *Partition) bool { return !slices.Contains(d.KeepsUp, p.Topic) }):
+		return found(KeepingUp, "the group keeps up: its commits reach the recent records")
 	case d.Measured:
 		return found(Unknown, "unknown: the group has not been measured for long enough").advise("ask again in a minute")
 	}
@@ -331,9 +385,9 @@ func (d *diagnosis) expired() *Finding {
 	if total == 0 {
 		return nil
 	}
-	return found(Expired, "%s of %s expired before the group read them", term.Plural(total, "record"),
+	return found(Expired, "up to %s of %s expired before the group read them", term.Plural(total, "record"),
 		health.FirstOf(slices.Sorted(maps.Keys(d.Expired)), 3)).
-		advise("recover them from their source or a backup, if they matter; then run %s", remedy.AcknowledgeExpired.With(d.Group))
+		advise("%s; then run %s", d.recovery(), remedy.AcknowledgeExpired.With(d.Group))
 }
 
 func (d *diagnosis) deleted() *Finding {
@@ -347,7 +401,7 @@ func (d *diagnosis) deleted() *Finding {
 	}
 	return found(Deleted, "retention or a trim (it is unknown which) deleted %s of %s before the group committed them",
 		term.Plural(total, "offset"), names(passed)).
-		advise("recover the records from their source or a backup, if they matter")
+		advise("%s", d.recovery())
 }
 
 func (d *diagnosis) expiring() *Finding {
@@ -359,7 +413,7 @@ func (d *diagnosis) expiring() *Finding {
 	for _, p := range due {
 		total += p.Expiring
 	}
-	f := found(Expiring, "retention will soon delete %s of %s", term.Plural(total, "unread record"), names(due))
+	f := found(Expiring, "retention will soon delete up to %s of %s", term.Plural(total, "unread record"), names(due))
 	const raise = "raise the topic's retention.ms or retention.bytes until the group has caught up"
 	if len(d.Members) == 0 && d.CommitInterval == 0 {
 		return f.advise("%s; if it has stopped for good, delete it or run %s", raise, remedy.AcknowledgeExpired.With(d.Group))

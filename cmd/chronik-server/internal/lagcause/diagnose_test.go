@@ -18,7 +18,7 @@ func TestDiagnose(t *testing.T) {
 		"no rates":      {func(*Facts, *Partition) {}, "{unknown "},
 		"fresh records": {func(_ *Facts, p *Partition) { p.Age = time.Second }, "{keeping_up "},
 		"offline":       {func(_ *Facts, p *Partition) { p.End, p.Unread = -1, -1 }, "{unavailable "},
-		"lost, no lag":  {func(f *Facts, p *Partition) { p.Unread, f.Expired = 0, map[string]int64{"t": 3} }, "[{expired 3 records"},
+		"lost, no lag":  {func(f *Facts, p *Partition) { p.Unread, f.Expired = 0, map[string]int64{"t": 3} }, "[{expired up to 3 records"},
 		"no offset":     {func(_ *Facts, p *Partition) { p.Offset = -1 }, "{no_offset "},
 		"scaling out": {func(f *Facts, p *Partition) { p.Joins, f.Members = 3, make([]Member, 3) },
 			"{unknown "},
@@ -39,7 +39,12 @@ func TestDiagnose(t *testing.T) {
 		"between two checkpoints": {func(f *Facts, p *Partition) {
 			f.Members, f.CommitInterval, f.Consumed["t"] = nil, time.Minute, 20
 			p.Owners, p.Stalled, p.Produced = nil, time.Minute, 20
+			f.KeepsUp = []string{"t"}
 		}, "{keeping_up "},
+		"crashing at once":     {func(f *Facts, _ *Partition) { f.Members, f.Partitions, f.JoinsWithoutCommit = nil, nil, 3 }, "{restarting "},
+		"behind the log start": {func(_ *Facts, p *Partition) { p.Offset, p.Stalled = 10, 100*time.Hour }, "stayed at offset 10 for 4 days"},
+		"may have skipped": {func(f *Facts, p *Partition) { p.Unread, p.Overtaken, f.Expired = 0, true, map[string]int64{"t": 3} },
+			"group reset g --topic t:0 --to-start"},
 		"even": {func(f *Facts, p *Partition) { f.Consumed["t"], p.Produced = 10, 10 }, "it does not catch up"},
 	} {
 		f := Facts{Group: "g", State: "Stable", Measured: true, Members: []Member{{Assigned: 1}}, Consumed: map[string]float64{},

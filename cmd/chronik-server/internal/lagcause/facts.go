@@ -16,6 +16,10 @@ type Facts struct {
 	Consumed map[string]float64
 	// CommitInterval is 0 unless consumers keep committing without joining the group, as Flink's do.
 	CommitInterval time.Duration
+	// KeepsUp has the topics in which the latest commits have reached the recent records.
+	KeepsUp []string
+	// JoinsWithoutCommit counts the recent starts of consumers in a group that has no offsets.
+	JoinsWithoutCommit int
 	// Incomplete is set if Partitions may lack some partitions of the group's topics.
 	Incomplete bool
 	// Measured is false if the cluster has no facts beyond those of Kafka's API.
@@ -46,10 +50,12 @@ type Partition struct {
 	Age        time.Duration
 	Owners     []int // indexes of Members
 	Subscribed bool
-	BeyondEnd  bool
-	Expiring   int64 // unread records that retention will delete soon
-	Deleted    int64 // offsets that were deleted before the group committed them, and that Facts.Expired omits
-	Retention  time.Duration
+	// Overtaken is set if the log start has passed the group, now or before an unacknowledged loss, and records remain.
+	Overtaken bool
+	BeyondEnd bool
+	Expiring  int64 // unread records that retention will delete soon
+	Deleted   int64 // offsets that were deleted before the group committed them, and that Facts.Expired omits
+	Retention time.Duration
 	// Stalled is a lower bound on how long the group has stayed at Next, and Joins counts the consumers that started meanwhile.
 	Stalled     time.Duration
 	Joins       int

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"chronik/cmd/chronik-server/internal/term"
+	"chronik/protocol/lag"
 )
 
 // margin is the share by which two rates must differ to count as different.
@@ -55,14 +55,14 @@ func (d *diagnosis) pace() *Finding {
 		return nil
 	}
 	rates := fmt.Sprintf("reads %s records/s of %s, and producers write %s", rate(f.consumed), f.topic, rate(f.produced))
-	backlog := seconds(float64(f.lag) / f.consumed)
+	keepsUp := seconds(float64(f.lag)/f.consumed) <= lag.Recent || slices.Contains(d.KeepsUp, f.topic)
 	switch {
-	case backlog <= d.ordinaryLag() && slices.ContainsFunc(d.behind, func(p *Partition) bool { return p.Offset < 0 }):
+	case keepsUp && slices.ContainsFunc(d.behind, func(p *Partition) bool { return p.Offset < 0 }):
 		return nil
-	case backlog <= d.ordinaryLag():
+	case keepsUp:
 		return found(KeepingUp, "the group keeps up: it %s", rates)
 	case f.consumed > f.produced*(1+margin):
-		return found(CatchingUp, "the group %s; it catches up in about %s", rates, term.Roughly(seconds(float64(f.lag)/(f.consumed-f.produced))))
+		return found(CatchingUp, "the group %s; it catches up in about %s", rates, roughly(seconds(float64(f.lag)/(f.consumed-f.produced))))
 	}
 	rates += f.outlook()
 	idle := slices.DeleteFunc(slices.Clone(d.Members), func(m Member) bool { return m.Assigned > 0 })
@@ -98,7 +98,7 @@ func (f *flow) outlook() string {
 		age = seconds(float64(p.Unread) / p.Produced)
 	}
 	left := seconds(max(p.Retention-age, 0).Seconds() / (1 - f.consumed/f.produced))
-	return "; retention.ms deletes unread records in about " + term.Roughly(left)
+	return "; retention.ms deletes unread records in about " + roughly(left)
 }
 
 // seconds converts a number of seconds, up to a century.

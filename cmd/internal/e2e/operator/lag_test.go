@@ -146,6 +146,12 @@ func (c lagCase) alarms(n *e2e.Node, metric string, value int, finding string) {
 	}
 }
 
+// follow runs the first command that a finding advises.
+func (c lagCase) follow(why *admin.Explanation) {
+	c.Helper()
+	c.Run(strings.Join(why.Findings[0].Remedies[0].Command, " ") + " --yes")
+}
+
 // isQuiet checks that a group has no alarm about retention.
 func (c lagCase) isQuiet(n *e2e.Node, group string) {
 	c.Helper()
@@ -181,27 +187,53 @@ var lagCases = []struct {
 	}},
 	{"grown", "--partitions 2", func(c lagCase, n *e2e.Node) func() {
 		c.write(0, 500, 0)
-		c.consume(c.member(kgo.MetadataMinAge(time.Hour), kgo.MetadataMaxAge(time.Hour)), 500)
+		cl := c.member(kgo.MetadataMinAge(time.Hour), kgo.MetadataMaxAge(time.Hour))
+		c.consume(cl, 500)
 		_, err := kadm.NewClient(c.producer).CreatePartitions(e2e.Within(c.T), 2, c.name)
 		c.Must(err)
 		c.Pipe(strings.Repeat("x\n", 500), "topic produce grown --partition 3")
 		return func() {
-			if why := c.says("unassigned", "no member is assigned grown-3, with 500 unread records"); why.Uncommitted != 500 {
-				c.Errorf("%+v", why)
+			why := c.says("unassigned", "no member is assigned grown-3, with 500 unread records")
+			if d := e2e.Decoded[admin.GroupDescription](c.CommandLine, "group describe grown"); why.Uncommitted != 500 ||
+				len(d.Offsets) != 2 || len(why.Unassigned) != 2 {
+				c.Errorf("%+v, and %+v", d.Offsets, why)
 			}
 			c.alarms(n, "unassigned_partitions", 1, "no consumer in 1 partition of topic grown")
 			if out := c.Run("group list"); !strings.Contains(out, "500 without an offset") {
 				c.Error(out)
 			}
+			cl.Close()
+			c.follow(why)
+			c.consume(c.member(kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd())), 500)
 		}
+	}},
+	{"overtaken", "--partitions 1", func(c lagCase, _ *e2e.Node) func() {
+		c.write(0, 100, 0)
+		c.commit(10)
+		c.Run("topic trim overtaken --before-offset 40 --yes")
+		return func() {
+			c.follow(c.says("no_members", "before you start its consumers", "deleted 30 offsets"))
+			c.consume(c.member(kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd())), 60)
+		}
+	}},
+	{"orphaned", "--partitions 1", func(c lagCase, _ *e2e.Node) func() {
+		c.write(0, 1, 0)
+		cl := c.member(kgo.ServerSideBalancer(), kgo.Balancers(kgo.StickyBalancer()), kgo.BlockRebalanceOnPoll())
+		c.Cleanup(cl.AllowRebalance)
+		c.consume(cl, 1)
+		c.Warns("in use by active groups", "topic delete orphaned --yes")
+		if out := c.Run("group why orphaned"); strings.Contains(out, "have leaders") {
+			c.Error(out)
+		}
+		return func() {}
 	}},
 	{"hung", "--partitions 1 --config retention.ms=1h", func(c lagCase, n *e2e.Node) func() {
 		c.write(0, 1010, 50*time.Minute)
 		cl := c.member(kgo.FetchMaxPartitionBytes(1), kgo.FetchMaxBytes(1))
 		c.consume(cl, 10)
 		return func() {
-			c.says("not_fetching", `client "hung" on 127.0.0.1 sends heartbeats, but has not fetched`, "will soon delete 1000 unread records")
-			c.alarms(n, "expiring_records", 1000, "will soon delete 1000 unread records of topic hung")
+			c.says("not_fetching", `client "hung" on 127.0.0.1 sends heartbeats, but has not fetched`, "will soon delete up to 1000 unread records")
+			c.alarms(n, "expiring_records", 1000, "will soon delete up to 1000 unread records of topic hung")
 			c.expire()
 			c.alarms(n, "expired_records", 1000, "records of topic hung expired")
 			cl.Close()
@@ -218,12 +250,12 @@ var lagCases = []struct {
 		cl.Close()
 		c.says("no_members", "has 20 unread records", "start its consumers")
 		c.expire()
-		c.Warns("from their start", "topic add-partitions abandoned 1") // it rewrites the group's offsets
+		c.Warns("at offset 0", "topic add-partitions abandoned 1") // it rewrites the group's offsets
 		return func() {
 			e2e.AwaitSeries(c, n, `chronik_group_topic_behind_log_start_records\{group="abandoned",topic="abandoned"\} 20$`)
 			c.says("expired", "20 records of abandoned expired")
 			c.isQuiet(n, c.name)
-			c.Prints("acknowledged 20 expired records of topic abandoned\n", "group acknowledge abandoned")
+			c.Prints("acknowledged up to 20 expired records of topic abandoned\n", "group acknowledge abandoned")
 			c.says("caught_up")
 		}
 	}},
@@ -236,6 +268,9 @@ var lagCases = []struct {
 			c.alarms(n, "beyond_end_partitions", 1, "offset beyond the end in 1 partition of topic ahead")
 			if !why.Findings[0].Remedies[0].Is(remedy.ResetGroup) {
 				c.Errorf("%+v", why)
+			}
+			if out := c.Run("group list"); !strings.Contains(out, "an offset beyond the end") {
+				c.Error(out)
 			}
 			c.Run(strings.Join(remedy.ResetGroup.With(c.name, c.name, "1h").Command, " ") + " --yes")
 			c.says("no_members", "5 unread records")
@@ -318,6 +353,14 @@ var lagCases = []struct {
 			accept()
 			c.says("expired", "40 records of shared expired")
 			c.alarms(n, "expired_records", 40, "records of topic shared expired")
+			c.Run("group delete shared --yes")
+			c.commit(41)
+			e2e.Eventually(c, time.Minute, "a new group without the count", func() error {
+				if why := e2e.Decoded[admin.GroupDescription](c.CommandLine, "group describe shared").Why; why.Expired != 0 {
+					return fmt.Errorf("%+v", why)
+				}
+				return nil
+			})
 		}
 	}},
 }
@@ -377,7 +420,7 @@ func TestExpiredCountOutlivesItsCoordinator(t *testing.T) {
 	first.Restart(t)
 	c.says("expired", "30 records of g expired")
 	c.alarms(coordinator(), "expired_records", 30, "records of topic g expired")
-	c.Prints("acknowledged 30 expired records of topic g\n", strings.Join(remedy.AcknowledgeExpired.With("g").Command, " "))
+	c.Prints("acknowledged up to 30 expired records of topic g\n", strings.Join(remedy.AcknowledgeExpired.With("g").Command, " "))
 	c.says("caught_up")
 	e2e.Eventually(t, time.Minute, "the end of the condition", func() error {
 		if out := c.Try("", "cluster doctor -o json").Stdout; strings.Contains(out, "expired unread") {
