@@ -88,7 +88,54 @@ groups:
           severity: warning
         annotations:
           summary: "Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}"
-          description: Check that its consumers are running. chronik-server group why shows recent rebalances.
+          description: Run chronik-server group why for the cause and the next step.
+      - alert: ChronikRecordsExpiredUnread
+        expr: chronik_group_topic_expired_records > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Up to {{ $value }} records of {{ $labels.topic }} expired before group {{ $labels.group }} read them"
+          description: Its consumers may also skip retained records. Follow chronik-server group why before you start them, or delete the group if it is no longer used.
+      - alert: ChronikConsumerNearRetention
+        expr: chronik_group_topic_expiring_records > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Retention will soon delete records of {{ $labels.topic }} that group {{ $labels.group }} has not read"
+          description: Raise the topic's retention, and run chronik-server group why. If the group has stopped for good, delete it or run chronik-server group acknowledge.
+      - alert: ChronikPartitionsUnassigned
+        expr: chronik_group_topic_unassigned_partitions > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "No member of group {{ $labels.group }} reads {{ $value }} partitions of {{ $labels.topic }}"
+          description: A restart alone may skip their records. Run chronik-server group why for the next step.
+      - alert: ChronikPartitionsUncommitted
+        expr: chronik_group_topic_uncommitted_partitions > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Group {{ $labels.group }} has no offset in {{ $value }} partitions of {{ $labels.topic }}"
+          description: Its lag omits them. Run chronik-server group why for the cause and the next step.
+      - alert: ChronikOffsetsBeyondEnd
+        expr: chronik_group_topic_beyond_end_partitions > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Group {{ $labels.group }} has offsets beyond the end of {{ $labels.topic }}"
+          description: It will skip new records. Run chronik-server group why for the cause and the next step.
+      - alert: ChronikConsumerLagUnknown
+        expr: chronik_group_topic_unknown_partitions > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The lag of group {{ $labels.group }} on {{ $labels.topic }} is unknown"
+          description: ChronikConsumerLag cannot fire meanwhile. Run chronik-server cluster doctor.
       - alert: ChronikRESTOutcomeUnknown
         expr: increase(chronik_rest_proxy_records_total{outcome="unknown"}[15m]) > 0
         labels:
@@ -113,7 +160,7 @@ groups:
           summary: "Node {{ $labels.instance }} reports {{ $labels.kind }}"
           description: Clients fail, or records are at risk. Run chronik-server cluster doctor for the cause and the remedy.
       - alert: ChronikWarningCondition
-        expr: chronik_conditions{severity="warning", kind!~"disk_low"} > 0
+        expr: chronik_conditions{severity="warning", kind!~"disk_low|group_.*"} > 0
         for: 15m
         labels:
           severity: warning
