@@ -149,6 +149,11 @@ func cliGroupTypes(c e2e.CommandLine) {
 			if !strings.Contains(r.Stdout, "client-"+kind) || !strings.Contains(r.Stdout, "work:0") {
 				return fmt.Errorf("%+v", r)
 			}
+			// A share group gets its offset at the first fetch. Without one, the reset below warns that it has no undo.
+			g := e2e.Decoded[admin.GroupDescription](c, "group describe "+kind)
+			if kind == "share" && (len(g.Offsets) == 0 || g.Offsets[0].Offset < 0) {
+				return fmt.Errorf("no start offset in %+v", g)
+			}
 			return nil
 		})
 		if all := e2e.Decoded[[]admin.Group](c, "group list"); !slices.ContainsFunc(all, func(g admin.Group) bool {
