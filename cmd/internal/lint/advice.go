@@ -24,7 +24,7 @@ var quotedCommand = regexp.MustCompile("(?:`|chronik-server )((?:(?:cluster|topi
 
 // reading matches the read-only commands. Any other command is assumed to change something.
 var reading = regexp.MustCompile(`^\w+ (list|describe|status|health|doctor|tasks|autopilot|can-stop|what-if|add-node|why|` +
-	`violations|consume|verify|check|diff|get|config get|group list)\b`)
+	`whoami|violations|consume|verify|check|diff|get|config get|group list)\b`)
 
 // imperative matches the words after which a command's name is advice, unlike in "the CA of `cluster secure`".
 var imperative = regexp.MustCompile("(?i)\\b(run|use|try|with|see|until) `?(chronik-server )?$")

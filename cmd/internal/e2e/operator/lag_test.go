@@ -146,10 +146,14 @@ func (c lagCase) alarms(n *e2e.Node, metric string, value int, finding string) {
 	}
 }
 
-// follow runs the first command that a finding advises.
+// follow runs the reset that the first finding advises.
 func (c lagCase) follow(why *admin.Explanation) {
 	c.Helper()
-	c.Run(strings.Join(why.Findings[0].Remedies[0].Command, " ") + " --yes")
+	first := why.Findings[0].Remedies[0]
+	if !first.Is(remedy.ResetToStart) {
+		c.Fatalf("%+v", why)
+	}
+	c.Run(strings.Join(first.Command, " ") + " --yes")
 }
 
 // isQuiet checks that a group has no alarm about retention.
