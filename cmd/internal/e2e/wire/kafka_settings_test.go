@@ -65,7 +65,8 @@ func TestKafkaServerProperties(t *testing.T) {
 		t.Errorf("a record without a key: %v", err)
 	}
 	n.WaitLine(t, `callback fired for 'b'`, 10*time.Second)
-	if warned, named := countLines(n, "WARN"), countLines(n, "file.delete.delay.ms"); warned > 0 || named != 1 {
+	n.WaitLine(t, `level=WARN msg="produced batch refused" topic=b`, 10*time.Second) // the only expected warning
+	if warned, named := countLines(n, "WARN"), countLines(n, "file.delete.delay.ms"); warned != 1 || named != 1 {
 		t.Errorf("%d warnings, and file.delete.delay.ms is named %d times", warned, named)
 	}
 }
