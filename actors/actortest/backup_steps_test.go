@@ -43,13 +43,27 @@ func TestBackupNamesANodeWithoutStore(t *testing.T) {
 // Leaders are confirmed after the hold. One that was replaced by then may have captured a stale position.
 func TestBackupConfirmsLeadersAfterTheCut(t *testing.T) {
 	suite.Require(t, suite.Integration)
-	b, _, checker, task := stalledCut(t, 1, "10000")
-	for _, topic := range []string{"t", ledgerTopic} { // the workload may have left some partitions with one replica
-		for _, p := range b.Nodes[0].View().Image().Topics[topic].Partitions {
-			if leader := b.leader(p.Group); leader != nil {
-				leader.Transfer(p.Group)
+	confirmed := 0
+	for seed := uint64(1); seed <= 3; seed++ {
+		t.Run("", func(t *testing.T) {
+			b, _, checker, task := stalledCut(t, seed, "10000")
+			for _, topic := range []string{"t", ledgerTopic} { // the workload may have left some partitions with one replica
+				for _, p := range b.Nodes[0].View().Image().Topics[topic].Partitions {
+					if leader := b.leader(p.Group); leader != nil {
+						leader.Transfer(p.Group)
+					}
+				}
 			}
-		}
+			// The workload may move other leaders too, or remove a captured replica, which ends the attempt earlier.
+			failures := b.succeedsAfter(task, checker, "cannot upload")
+			if strings.Contains(failures, "has changed") {
+				confirmed++
+			} else if !strings.Contains(failures, "the replica was removed") {
+				t.Errorf("seed %d: the first attempt failed with %q", seed, failures)
+			}
+		})
 	}
-	b.succeedsAfter(task, checker, "has changed") // the workload may move other leaders too
+	if confirmed == 0 {
+		t.Error("no attempt failed because a leader had changed")
+	}
 }

@@ -305,7 +305,8 @@ func stalledCut(t *testing.T, seed uint64, hold string) (b *backedUp, w *Workloa
 	return b, w, checker, task
 }
 
-func (b *backedUp) succeedsAfter(task admincall.BackupTask, checker *Backups, failure string) {
+// succeedsAfter returns the failures of the attempts before the successful one.
+func (b *backedUp) succeedsAfter(task admincall.BackupTask, checker *Backups, failure string) string {
 	b.t.Helper()
 	task, failures := b.follow(task)
 	if task.Error != "" || !strings.Contains(failures, failure) || checker.Verify() != 1 {
@@ -314,6 +315,7 @@ func (b *backedUp) succeedsAfter(task admincall.BackupTask, checker *Backups, fa
 	if markers := b.keys(restorepoint.PendingDir); len(markers) > 0 {
 		b.t.Errorf("left %q", markers)
 	}
+	return failures
 }
 
 // TestBackupHoldExpires tries seeds until a transaction waits for the hold: in some, no producer is about to end one.
