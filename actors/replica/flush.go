@@ -96,6 +96,9 @@ func enoughToFlush(v *view) int64 {
 // soon reports whether an entry is moved without delay. Commands take effect in segments, and a new member
 // needs a snapshot that knows it.
 func soon(e *wal.Entry) bool {
+	if isFixed(e, cmdAdvanceLogStart) && decodeCommand(e).Offset == 0 { // it deletes nothing; see startCountingMarkers
+		return false
+	}
 	return isCommand(e) && skipsTo(e) == 0 && !isFixed(e, cmdDelay) || e.Type != wal.EntryNormal
 }
 
