@@ -288,7 +288,7 @@ func (o *operator) erase(byTime bool) bool {
 		}
 	}
 	if byTime {
-		o.giveUpRolledBack(t, req.BeforeMs)
+		o.giveUpOtherHistories(t, req.BeforeMs)
 	}
 	o.runTableTask(admincall.EraseRows, req)
 	rows, err = TableRows(o.stores.At(s.url()), s.Newest().Tables[t.Topic])
@@ -301,12 +301,19 @@ func (o *operator) erase(byTime bool) bool {
 	return true
 }
 
-// giveUpRolledBack extends an erasure by time to records that only a restore point has, at offsets that the table has
-// passed. The table cannot tell whether it read them before the rollback, so it keeps them out like erased rows.
-func (o *operator) giveUpRolledBack(t *cluster.Table, beforeMs int64) {
+// giveUpOtherHistories extends an erasure by time to records that only a restore point or a clone has, at offsets that the
+// table has passed. After a rollback or takeover, the table cannot tell whether it has read them, so it keeps them out.
+func (o *operator) giveUpOtherHistories(t *cluster.Table, beforeMs int64) {
 	position, _ := t.Position(0)
+	var histories []*dataModel
 	for _, p := range o.points {
-		topic := p.byID(t.Topic)
+		histories = append(histories, p.dataModel)
+	}
+	for _, clone := range o.sites[1:] {
+		histories = append(histories, clone.dataModel)
+	}
+	for _, history := range histories {
+		topic := history.byID(t.Topic)
 		if topic == nil {
 			continue
 		}
