@@ -198,7 +198,7 @@ func (a *appender) appendVerified(ctx actor.Context, v *view, m *message.AppendB
 		a.command(ctx, v, command{Kind: cmdRoll})
 	}
 	if h.Control() {
-		a.command(ctx, v, startCountingMarkers(v)...)
+		a.command(ctx, v, trackRecordsEnd(v)...)
 	}
 	a.memory.charge(v.o.Node, v.log.end.Producers, m)
 	a.proposeBatch(ctx, v, &h, m.Raw, p)

@@ -37,6 +37,7 @@ const (
 	cmdSkip            commandKind = 6 // Offset is that of a mirror's next batch; needs feature level 4
 	cmdMirror          commandKind = 7 // Mirror; needs feature level 4
 	cmdDelay           commandKind = 8 // Offset, DelayMs; needs feature level 5
+	cmdTrackRecordsEnd commandKind = 9 // needs feature level 8
 )
 
 // command is decided by the leader and done by all replicas when it is applied.

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"chronik/actors/cluster"
+	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
 	"chronik/protocol/lag"
 )
@@ -11,7 +12,7 @@ import (
 type expiredRange struct {
 	From kafka.Offset `json:"From"`
 	To   kafka.Offset `json:"To"`
-	// Start is the log start offset that retention set. It is beyond To if the log ended in transaction markers.
+	// Start is the log start offset that retention set. It is beyond To if the log ended in markers or aborted records.
 	Start kafka.Offset    `json:"Start"`
 	At    kafka.Timestamp `json:"At"`
 }
@@ -37,13 +38,13 @@ func expiryCommand(v *view, start kafka.Offset, now kafka.Timestamp) command {
 	return c
 }
 
-// startCountingMarkers returns the commands that must precede a transaction marker. At feature level 8, a partition's first
-// marker follows an expiry of no offsets. So the log itself says from which entry on replicas count state.Markers.
-func startCountingMarkers(v *view) []command {
-	if v.log.end.Expired != nil || !v.o.Node.View.Image().AtLeast(cluster.Level8) {
+// trackRecordsEnd returns the commands that must precede a transaction marker. Replicas of earlier releases do not
+// keep state.RecordsEnd, so the log itself must say from which entry on all of them do.
+func trackRecordsEnd(v *view) []command {
+	if v.log.end.RecordsEnd != 0 || !v.o.Node.View.Image().AtLeast(cluster.Level8) {
 		return nil
 	}
-	return []command{{Kind: cmdAdvanceLogStart, Now: kafka.Timestamp(v.o.Node.Expiry().Now.UnixMilli())}}
+	return []command{{Kind: cmdTrackRecordsEnd}}
 }
 
 // applyExpiry records the offsets that a cmdAdvanceLogStart deletes, if it comes from retention.
@@ -53,8 +54,44 @@ func (s *state) applyExpiry(c command) {
 	}
 }
 
-// recordsEnd returns the offset after the last batch that is not a transaction marker.
-func (s *state) recordsEnd() kafka.Offset { return s.NextOffset - kafka.Offset(s.Markers) }
+// advanceRecordsEnd applies a batch to RecordsEnd, before it is applied to Producers.
+func (s *state) advanceRecordsEnd(h *batch.Header, raw []byte) {
+	if !h.Transactional() && !h.Control() {
+		s.RecordsEnd = s.NextOffset
+		return
+	}
+	p := s.Producers[h.ProducerID]
+	if !h.Control() || p == nil || !p.Open {
+		return
+	}
+	if m, ok := batch.ParseMarker(raw); !ok || !m.Commit {
+		return
+	}
+	end := h.BaseOffset
+	if n := len(p.Batches); n > 0 && p.Batches[n-1].End >= p.TxnFirst {
+		end = p.Batches[n-1].End + 1
+	}
+	s.RecordsEnd = max(s.RecordsEnd, end)
+}
+
+// recordsEnd returns the offset from which a consumer can miss nothing. While RecordsEnd is unknown, it assumes that a
+// partition with transactions ends in one marker.
+func (s *state) recordsEnd() kafka.Offset {
+	transactional := s.Forgotten != 0
+	for _, p := range s.Producers {
+		if p.Open { // it may yet commit
+			return s.NextOffset
+		}
+		transactional = transactional || p.transactional()
+	}
+	switch {
+	case s.RecordsEnd != 0:
+		return min(s.RecordsEnd, s.NextOffset)
+	case transactional:
+		return s.NextOffset - 1
+	}
+	return s.NextOffset
+}
 
 // describeRetention returns what retention has deleted, and will delete soon.
 func describeRetention(v *view) (r lag.Retention) {
@@ -63,7 +100,10 @@ func describeRetention(v *view) (r lag.Retention) {
 	}
 	if retains(v) {
 		due, _ := v.readable(false)
-		r.ExpiringTo = int64(min(nearRetention(v), due, v.log.end.recordsEnd()))
+		r.ExpiringTo = int64(min(nearRetention(v), due))
+	}
+	if r.ExpiringTo > 0 { // recordsEnd visits all producers
+		r.ExpiringTo = min(r.ExpiringTo, int64(v.log.end.recordsEnd()))
 	}
 	return r
 }

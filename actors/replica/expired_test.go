@@ -41,7 +41,7 @@ func TestOnlyRetentionExpiresOffsets(t *testing.T) {
 		s.flushTo(segments...)
 		s.pass(time.Minute)
 		end := s.v.log.end
-		end.Markers = c.markers
+		end.RecordsEnd = end.NextOffset - kafka.Offset(c.markers)
 		end.applyCommand(command{Kind: cmdAdvanceLogStart, Offset: kafka.Offset(c.trimmed)})
 		for start := kafka.Offset(1); start <= 3; start++ { // the runs of several sweeps join
 			end.applyCommand(expiryCommand(s.v, start, 1))
@@ -72,25 +72,48 @@ func TestNearRetention(t *testing.T) {
 	}
 }
 
-// TestMarkersFollowFromTheLog: a replica of an earlier release does not count markers, so none may until the log says so.
-func TestMarkersFollowFromTheLog(t *testing.T) {
-	for level, want := range map[cluster.FeatureLevel]int64{cluster.Level7: 0, cluster.Level8: 2} {
+// TestRecordsEnd: a replica of an earlier release does not keep RecordsEnd, so none may until the log says so.
+func TestRecordsEnd(t *testing.T) {
+	for _, c := range []struct {
+		level cluster.FeatureLevel
+		log   string // p is a plain record; a and b are those of two transactions; A commits a, and X aborts it
+		want  kafka.Offset
+	}{
+		{cluster.Level7, "pp", 2}, {cluster.Level7, "aA", 1},
+		{cluster.Level8, "aA", 1}, {cluster.Level8, "aAaaX", 1}, {cluster.Level8, "aAaXaaA", 6}, {cluster.Level8, "aAaXp", 5},
+		{cluster.Level8, "aAapA", 4}, {cluster.Level8, "aAA", 1}, {cluster.Level8, "aAbaX", 5},
+	} {
 		s := newScene(t)
 		im := *s.Node.View.Image()
-		im.Levels = map[string]int16{cluster.ChronikVersion: int16(level)}
+		im.Levels = map[string]int16{cluster.ChronikVersion: int16(c.level)}
 		s.Node.View.Publish(&im)
 		end := s.v.log.end
-		for range 2 {
-			for _, c := range startCountingMarkers(s.v) {
-				end.applyCommand(c)
-			}
-			raw := batch.BuildMarker(batch.Producer{ID: 1}, batch.Marker{}, 1)
+		for _, kind := range c.log {
+			raw := recordOfKind(kind)
 			batch.Stamp(raw, end.NextOffset, 1)
 			h, _ := batch.ParseHeader(raw)
+			if h.Control() {
+				for _, command := range trackRecordsEnd(s.v) {
+					end.applyCommand(command)
+				}
+			}
 			end.applyBatch(&h, raw)
 		}
-		if end.Markers != want || (end.Expired != nil) != (want > 0) {
-			t.Errorf("level %d: %d markers, and %+v", level, end.Markers, end.Expired)
+		if got := end.recordsEnd(); got != c.want || (end.RecordsEnd != 0) != (c.level == cluster.Level8) {
+			t.Errorf("%+v: %d, with RecordsEnd %d", c, got, end.RecordsEnd)
 		}
 	}
+}
+
+func recordOfKind(kind rune) []byte {
+	params := batch.Params{Producer: &batch.Producer{ID: 1}, Transactional: true}
+	switch kind {
+	case 'A', 'X':
+		return batch.BuildMarker(*params.Producer, batch.Marker{Commit: kind == 'A'}, 1)
+	case 'b':
+		params.Producer.ID = 2
+	case 'p':
+		params = batch.Params{}
+	}
+	return batch.Build(params, []batch.Record{{Value: []byte("v")}})
 }

@@ -96,10 +96,10 @@ func enoughToFlush(v *view) int64 {
 // soon reports whether an entry is moved without delay. Commands take effect in segments, and a new member
 // needs a snapshot that knows it.
 func soon(e *wal.Entry) bool {
-	if isFixed(e, cmdAdvanceLogStart) && decodeCommand(e).Offset == 0 { // it deletes nothing; see startCountingMarkers
-		return false
+	if !isCommand(e) {
+		return e.Type != wal.EntryNormal
 	}
-	return isCommand(e) && skipsTo(e) == 0 && !isFixed(e, cmdDelay) || e.Type != wal.EntryNormal
+	return skipsTo(e) == 0 && !isFixed(e, cmdDelay) && !isFixed(e, cmdTrackRecordsEnd)
 }
 
 func (f *flushing) startFlush(ctx actor.Context, v *view) {

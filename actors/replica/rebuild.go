@@ -29,7 +29,7 @@ func NewRebuilt(checkpoint []byte, commands []wal.Entry, start, end int64) (*Reb
 	for i := range commands {
 		c := decodeCommand(&commands[i])
 		beyond := c.Kind == cmdTier && c.Tier.Append != nil && c.Tier.Append.Next > end
-		alwaysApplies := c.Kind == cmdAdvanceLogStart || c.Kind == cmdMirror || c.Kind == cmdDelay
+		alwaysApplies := c.Kind == cmdAdvanceLogStart || c.Kind == cmdMirror || c.Kind == cmdDelay || c.Kind == cmdTrackRecordsEnd
 		if alwaysApplies || (c.Kind == cmdTier && !beyond) {
 			s.applyCommand(c)
 		}

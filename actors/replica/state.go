@@ -52,10 +52,11 @@ type state struct {
 	Forgotten kafka.Timestamp `json:"Forgotten,omitempty"`
 	// Delay is nil unless consumers have to wait for records.
 	Delay *delayState `json:"Delay,omitempty"`
-	// Expired is nil until the first expiry or transaction marker at feature level 8.
+	// Expired is nil until the first expiry at feature level 8.
 	Expired *expiredRange `json:"Expired,omitempty"`
-	// Markers is the number of transaction markers at the end of the log. It stays 0 while Expired is nil.
-	Markers int64 `json:"Markers,omitempty"`
+	// RecordsEnd is the offset after the last record that is not a marker, or in an aborted or open transaction. It is 0, and
+	// unknown, until a cmdTrackRecordsEnd.
+	RecordsEnd kafka.Offset `json:"RecordsEnd,omitempty"`
 
 	// encoder passes from one flushed state to the next; nil while there are few producers.
 	encoder *checkpointEncoder
@@ -94,10 +95,8 @@ func (s *state) applyBatch(h *batch.Header, raw []byte) {
 		s.Epochs = append(s.Epochs, epochStart{h.LeaderEpoch, h.BaseOffset, stored.CRC})
 	}
 	s.NextOffset = h.NextOffset()
-	if h.Control() && s.Expired != nil {
-		s.Markers++
-	} else {
-		s.Markers = 0
+	if s.RecordsEnd != 0 {
+		s.advanceRecordsEnd(h, raw)
 	}
 	s.recall(h)
 	if s.Producers.apply(h, raw) {
@@ -138,6 +137,8 @@ func (s *state) applyCommand(c command) {
 		}
 	case cmdDelay:
 		s.Delay = delayAfter(c)
+	case cmdTrackRecordsEnd:
+		s.RecordsEnd = s.NextOffset
 	case cmdSetProducers:
 		s.Producers.set(*c.Producers)
 	case cmdExpireProducers:

@@ -3,11 +3,11 @@ package lag
 // Retention says which offsets of a partition retention has deleted, and which it will delete soon. The zero value has none.
 type Retention struct {
 	// Retention has deleted the offsets [From, To), the last of them at AtMs. Offsets that were trimmed or compacted away
-	// are outside this range, and so are transaction markers at the end of the log.
+	// are outside this range, and so are markers and aborted records at the end of the log.
 	From int64 `json:"from,omitempty"`
 	To   int64 `json:"to,omitempty"`
 	AtMs int64 `json:"at_ms,omitempty"`
-	// Start is the log start offset that retention set. The offsets [To, Start) were transaction markers.
+	// Start is the log start offset that retention set. The offsets [To, Start) were such markers or records.
 	Start int64 `json:"start,omitempty"`
 	// Offsets below ExpiringTo are in the last fifth of retention.ms or retention.bytes.
 	ExpiringTo int64 `json:"expiring_to,omitempty"`
