@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,7 +21,8 @@ import (
 // offsets until they are stored. Only storing them raises Accounted, and from then on they are ordinary offsets, which can be
 // deleted and expire.
 //
-// So does a group whose members were reading the topic but had committed nothing. That fact is only in memory: see noteReading.
+// A group whose members read the topic without committing also gets offset 0, but only for offeredFor. Nothing is stored until its
+// first commit: an application that never commits would otherwise replay the added partitions at each start.
 
 // accountedTag holds an offset's Accounted and ExpireAt; the record version with an expiry time has no tags. It needs feature
 // level 8, as does Topic.ReadFromStart, without which Accounted is 0 and the tag is left out.
@@ -69,36 +71,73 @@ func (c *committed) positionIn(t *cluster.Topic) bool {
 	return c.Offset >= 0 && !otherTopic(c.TopicID, t.StoredAs())
 }
 
-// maxUncommittedTopics bounds offsetStore.uncommitted.
-const maxUncommittedTopics = 1000
+const (
+	// maxUncommittedTopics bounds offsetStore.uncommitted.
+	maxUncommittedTopics = 1000
+	// offeredFor is how long a group without commits gets offset 0, from its first OffsetFetch after the growth. It covers a
+	// consumer's metadata.max.age.ms, since the first request may be that of a monitoring tool.
+	offeredFor = 15 * time.Minute
+)
 
 // uncommittedTopic is a topic that members read without an offset, as it was when they began.
 type uncommittedTopic struct {
 	stored     kafka.TopicID
 	partitions int32
+	// offered is the topic's size at the last OffsetFetch. At offerEnds, it becomes partitions.
+	offered   int32
+	offerEnds time.Time
 }
 
-// noteReading records the size of the subscribed topics of an OffsetFetch in which the group has no offset. A consumer with
-// auto.offset.reset=latest may commit nothing until it has received a record.
+// noteReading is called for each OffsetFetch. It ends the offers whose time is over, and notes the request's topics.
 func (g *machine) noteReading(req *kmsg.OffsetFetchRequestGroup) {
 	if !g.peopled() {
 		return
 	}
-	s, topics := &g.offsets, g.limits().topics
-	for i := range req.Topics {
-		name := req.Topics[i].Topic
-		id, n, exists := topics.Topic(name)
-		stored := topics.StoredAs(id)
-		if !exists || s.uncommitted[name].stored == stored || s.hasPosition(name, stored) {
-			continue
-		}
-		if len(s.uncommitted) < maxUncommittedTopics && g.kind().subscribedTo(name) {
-			if s.uncommitted == nil {
-				s.uncommitted = map[string]uncommittedTopic{}
-			}
-			s.uncommitted[name] = uncommittedTopic{stored: stored, partitions: int32(n)}
+	s := &g.offsets
+	for name, u := range s.uncommitted {
+		if u.offered > u.partitions && !s.now.Before(u.offerEnds) {
+			u.partitions = u.offered
+			s.uncommitted[name] = u
 		}
 	}
+	for i := range req.Topics {
+		g.noteTopic(req.Topics[i].Topic)
+	}
+}
+
+// noteSubscriptions notes the topics of a group that was just loaded, since its running members do not fetch offsets again.
+func (g *machine) noteSubscriptions() {
+	if !g.peopled() || g.share.Group != nil {
+		return
+	}
+	topics, _ := g.subscriptions()
+	for _, name := range topics {
+		g.noteTopic(name)
+	}
+}
+
+// noteTopic records the size of a subscribed topic in which the group has no offset. A consumer with auto.offset.reset=latest
+// may commit nothing until it has received a record.
+func (g *machine) noteTopic(name string) {
+	s, topics := &g.offsets, g.limits().topics
+	id, n, exists := topics.Topic(name)
+	size, stored := int32(n), topics.StoredAs(id)
+	if !exists || s.hasPosition(name, stored) {
+		return
+	}
+	u := s.uncommitted[name]
+	switch {
+	case u.stored == stored && size > u.offered:
+		u.offered, u.offerEnds = size, s.now.Add(offeredFor)
+	case u.stored != stored && len(s.uncommitted) < maxUncommittedTopics && g.kind().subscribedTo(name):
+		u = uncommittedTopic{stored: stored, partitions: size, offered: size}
+	default:
+		return
+	}
+	if s.uncommitted == nil {
+		s.uncommitted = map[string]uncommittedTopic{}
+	}
+	s.uncommitted[name] = u
 }
 
 func (s *offsetStore) hasPosition(topic string, stored kafka.TopicID) bool {
@@ -217,6 +256,9 @@ func (s *offsetStore) withInitialOffsets(l *limits, table offsetTable) offsetTab
 // offsets. It writes no partition that has an offset in an open transaction, since the newer record would override that.
 func (s *offsetStore) initialOffsetRecords(l *limits) (records []record) {
 	for _, topic := range s.dueTopics(l, s.table) {
+		if _, beforeFirstCommit := s.uncommitted[topic]; beforeFirstCommit {
+			continue
+		}
 		t := l.grown.find(topic)
 		start, _ := s.initialOffset(s.table, t)
 		added := withoutOffset(s.table, t, start.Accounted)

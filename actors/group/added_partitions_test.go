@@ -122,11 +122,39 @@ func TestStartOffsetsOfMembersThatHaveCommittedNothing(t *testing.T) {
 		return r, ids[0]
 	}
 	t.Run("growth", func(t *testing.T) {
-		r, _ := reading(t)
+		r, member := reading(t)
 		r.growT(idOfT, 1, 2, 3)
 		r.expectOffsets(-1, -1, 0, 0)
+		if !r.m.offsets.empty() {
+			t.Errorf("stored before the first commit: %v", r.m.offsets.table)
+		}
+		if code := r.commitCode(commitRequest(member, 1, "t", 0, 7)); code != kerror.None {
+			t.Fatal(code)
+		}
 		r.restart()
+		r.expectOffsets(7, -1, 0, 0)
+	})
+	t.Run("growth after a change of the coordinator", func(t *testing.T) {
+		r, _ := reading(t)
+		r.restart()
+		r.growT(idOfT, 1, 2, 3)
 		r.expectOffsets(-1, -1, 0, 0)
+	})
+	t.Run("it never commits", func(t *testing.T) {
+		r, member := reading(t)
+		runFor := func(d time.Duration) {
+			for range d / time.Second {
+				r.wait(time.Second)
+				r.heartbeatCode(member, 1)
+			}
+		}
+		r.growT(idOfT, 1, 2)
+		runFor(offeredFor) // some clients notice a growth late
+		r.expectOffsets(-1, -1, 0)
+		runFor(offeredFor)
+		r.expectOffsets(-1, -1, -1)
+		r.growT(idOfT, 1, 2, 3)
+		r.expectOffsets(-1, -1, -1, 0)
 	})
 	t.Run("the members have left", func(t *testing.T) {
 		r, member := reading(t)

@@ -83,6 +83,7 @@ func (g *machine) restore(now time.Time) {
 	g.due(g.expiryAt)
 	k := g.kind()
 	k.restore()
+	g.noteSubscriptions()
 	if e := g.flight.open(); e != nil && k.settled() { // it ended while the coordinator changed
 		e.TookMs, e.Epoch, e.Members = unknownTook, k.status().epoch, k.size()
 	}

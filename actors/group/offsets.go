@@ -38,8 +38,9 @@ func (s *offsetStore) apply(f fact, at kafka.Offset) {
 		c.at = at
 		s.newest = max(s.newest, c.CommittedAt)
 		s.table.set(f.Topic, f.Partition, c)
-		if c.Offset >= 0 {
+		if _, noted := s.uncommitted[f.Topic]; noted && c.Offset >= 0 {
 			delete(s.uncommitted, f.Topic)
+			s.initialized = 0 // its initial offsets can be stored now
 		}
 	}
 	s.size += s.table.bytes(f.Topic, f.Partition)

@@ -159,7 +159,7 @@ var generalRows = []row{
 		doc: "Maximum size of the metadata of a committed offset."},
 	{name: NewPartitionsFromStart, level: 8, typ: TypeBoolean, def: "false", update: clusterWide, own: true,
 		scope: firstOf("true", "false").forController(), broker: func(b *Broker, v value) { b.ReadNewPartitions = v.num == 1 },
-		doc: "Whether groups with offsets in a topic get offset 0 in the partitions that any client adds."},
+		doc: "Whether groups with offsets or running consumers in a topic get offset 0 in the partitions that any client adds."},
 	{name: "offsets.retention.check.interval.ms", typ: TypeLong, def: "600000", check: atLeast(1), broker: span(func(b *Broker) *time.Duration { return &b.OffsetsRetentionCheck }, ms),
 		scope: compared,
 		doc:   "Interval at which coordinators check for expired offsets."},
