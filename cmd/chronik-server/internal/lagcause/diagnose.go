@@ -18,7 +18,7 @@ import (
 // Cause names a finding.
 type Cause string
 
-// Causes of lag. Diagnose returns exactly one of them.
+// Causes of lag. Diagnose returns one of them, but omits CaughtUp if there is a loss.
 const (
 	CaughtUp        Cause = "caught_up"
 	KeepingUp       Cause = "keeping_up"
@@ -89,7 +89,11 @@ func Diagnose(f Facts) []Finding {
 			break
 		}
 	}
-	for _, loss := range []*Finding{d.expired(), d.deleted(), d.expiring()} {
+	var skippedAtRestart *Finding
+	if slices.Contains([]Cause{Restarting, Rebalancing, NotFetching, Stalled, CatchingUp, HotPartition, IdleMembers, Slow}, all[0].Cause) {
+		skippedAtRestart = d.noOffset() // these causes, or their next steps, restart or rebalance consumers
+	}
+	for _, loss := range []*Finding{skippedAtRestart, d.expired(), d.deleted(), d.expiring()} {
 		if loss != nil {
 			all = append(all, *loss)
 		}
@@ -205,8 +209,11 @@ func (d *diagnosis) caughtUp() *Finding {
 	return found(CaughtUp, "the group has nothing left to read")
 }
 
+// nothingToRead reports whether the group's partitions are known, and have no unread records.
+func (d *diagnosis) nothingToRead() bool { return len(d.Partitions) > 0 && len(d.behind) == 0 }
+
 func (d *diagnosis) restarting() *Finding {
-	if n := d.JoinsWithoutCommit; n >= lag.ManyJoins && n > len(d.Members) {
+	if n := d.JoinsWithoutCommit; n >= lag.ManyJoins && n > len(d.Members) && !d.nothingToRead() {
 		return found(Restarting, "consumers have started %d times without a first commit", n).advise("read their logs")
 	}
 	stuck := where(d.behind, func(p *Partition) bool { return p.Joins >= lag.ManyJoins && p.Joins > len(d.Members) })
@@ -224,12 +231,16 @@ func (d *diagnosis) noMembers() *Finding {
 		return nil
 	}
 	f := found(NoMembers, "the group has no members, and has %s", unread(d.behind))
-	if passed := where(d.behind, func(p *Partition) bool { return p.Overtaken && p.Offset < p.Next }); len(passed) > 0 {
+	needsReset := func(p *Partition) bool { return d.lacksOffset(p) || (p.Overtaken && p.Offset < p.Next) }
+	if passed := where(d.behind, needsReset); len(passed) > 0 {
 		return f.advise("run %s before you start its consumers; with auto.offset.reset=latest they would skip these records",
 			d.resetToStart(passed))
 	}
 	return f.advise("start its consumers")
 }
+
+// lacksOffset reports whether auto.offset.reset decides where a consumer starts in a partition.
+func (d *diagnosis) lacksOffset(p *Partition) bool { return p.Offset < 0 && d.Type != "share" }
 
 // resetToStart returns the commands that move the group to the start of some partitions, one for each topic.
 func (d *diagnosis) resetToStart(partitions []*Partition) remedy.Advice {
@@ -245,6 +256,9 @@ func (d *diagnosis) resetToStart(partitions []*Partition) remedy.Advice {
 		} else {
 			all = remedy.Advise("%s and %s", all, reset)
 		}
+	}
+	if slices.ContainsFunc(partitions, func(p *Partition) bool { return p.Expiring > 0 }) {
+		return remedy.Advise("%s (first raise the topic's retention, or it may pass the group again)", all)
 	}
 	return all
 }
@@ -275,7 +289,7 @@ func (d *diagnosis) unassigned() *Finding {
 		return nil
 	}
 	if subscribed := where(ownerless, func(p *Partition) bool { return p.Subscribed }); len(subscribed) > 0 {
-		f := found(Unassigned, "no member is assigned %s, with %s", names(subscribed), unread(subscribed))
+		f := found(Unassigned, "no member is assigned to %s (%s)", names(subscribed), unread(subscribed))
 		unstarted := d.all(func(p *Partition) bool { return p.Subscribed && len(p.Owners) == 0 && p.Offset < 0 })
 		if len(unstarted) > 0 {
 			return f.advise("stop the consumers, run %s, and start them; after a restart alone, auto.offset.reset=latest would skip the records",
@@ -322,7 +336,7 @@ func (d *diagnosis) quota() *Finding {
 	for _, p := range d.behind {
 		if m := d.owner(p, func(m *Member) bool { return m.Throttled }); m != nil {
 			return found(Quota, "a quota throttles %s", m).
-				advise("ask an administrator for a higher quota; `chronik-server user whoami` shows those of a login")
+				advise("ask an administrator for a higher quota; `chronik-server user whoami` shows a login's quotas")
 		}
 	}
 	return nil
@@ -361,15 +375,19 @@ func (d *diagnosis) noOffset() *Finding {
 	if len(missing) == 0 {
 		return nil
 	}
-	return found(NoOffset, "the group has no offset in %s, so it may have %s", names(missing), unread(missing)).
-		advise("see whether its consumers commit; with auto.offset.reset=latest they skip what was there before them")
+	f := found(NoOffset, "the group has no offset in %s, so it may have %s", names(missing), unread(missing))
+	if !d.lacksOffset(missing[0]) {
+		return f.advise("see whether its consumers fetch; share.auto.offset.reset says where they start")
+	}
+	return f.advise("see whether its consumers commit; with auto.offset.reset=latest, each start skips these records unless you stop them and run %s",
+		d.resetToStart(missing))
 }
 
 func (d *diagnosis) unknown() *Finding {
 	switch {
 	case !slices.ContainsFunc(d.behind, func(p *Partition) bool { return p.Age < 0 || p.Age > lag.Recent }):
 		return found(KeepingUp, "the group keeps up: its oldest unread record is under %v old", lag.Recent)
-	case !slices.ContainsFunc(d.behind, func(p *Partition) bool { return !slices.Contains(d.KeepsUp, p.Topic) }):
+	case !slices.ContainsFunc(d.behind, d.late):
 		return found(KeepingUp, "the group keeps up: its commits reach the recent records")
 	case d.Measured:
 		return found(Unknown, "unknown: the group has not been measured for long enough").advise("ask again in a minute")

@@ -45,6 +45,21 @@ func TestDiagnose(t *testing.T) {
 		"behind the log start": {func(_ *Facts, p *Partition) { p.Offset, p.Stalled = 10, 100*time.Hour }, "stayed at offset 10 for 4 days"},
 		"may have skipped": {func(f *Facts, p *Partition) { p.Unread, p.Overtaken, f.Expired = 0, true, map[string]int64{"t": 3} },
 			"group reset g --topic t:0 --to-start"},
+		"a slow topic beside a busy one": {func(f *Facts, p *Partition) {
+			f.Consumed["t"], p.Produced = 1, 2
+			f.Consumed["busy"], f.KeepsUp = 10_000, []string{"busy"}
+			f.Partitions = append(f.Partitions, Partition{Topic: "busy", End: 25_000, Unread: 25_000, Owners: []int{0}, Produced: 10_000})
+		}, "too slow: it reads 1 records/s of t,"},
+		"a slow partition beside a busy one": {func(f *Facts, p *Partition) {
+			f.Consumed["t"], p.Produced = 10_001, 2
+			f.Partitions = append(f.Partitions, Partition{Topic: "t", Index: 1, End: 5000, Unread: 5000, Owners: []int{0}, Produced: 10_000})
+		}, "{slow "},
+		"old timestamps":   {func(f *Facts, p *Partition) { f.Consumed["t"], p.Produced = 200, 200 }, "{keeping_up "},
+		"restarts, no lag": {func(f *Facts, p *Partition) { p.Unread, f.JoinsWithoutCommit = 0, 3 }, "{caught_up "},
+		"stopped before a commit": {func(f *Facts, p *Partition) { f.Members, p.Owners, p.Offset = nil, nil, -1 },
+			"group reset g --topic t:0 --to-start"},
+		"hung before a commit": {func(f *Facts, p *Partition) { f.Members[0].Silent, p.Stalled, p.Offset = time.Hour, time.Hour, -1 },
+			"group reset g --topic t:0 --to-start"},
 		"even": {func(f *Facts, p *Partition) { f.Consumed["t"], p.Produced = 10, 10 }, "it does not catch up"},
 	} {
 		f := Facts{Group: "g", State: "Stable", Measured: true, Members: []Member{{Assigned: 1}}, Consumed: map[string]float64{},

@@ -21,8 +21,15 @@ type flow struct {
 	produced, consumed float64
 }
 
-// flow returns nil if a rate is unknown.
-func (d *diagnosis) flow() *flow {
+// late reports whether a partition's lag may be more than the last few seconds' records.
+func (d *diagnosis) late(p *Partition) bool {
+	young := p.Age >= 0 && p.Age <= lag.Recent
+	few := p.Offset >= 0 && float64(p.Unread) <= p.Produced*lag.Recent.Seconds()
+	return !young && !few && !slices.Contains(d.KeepsUp, p.Topic)
+}
+
+// flow returns the flow of the topic with the most lag among some partitions, or nil if a rate is unknown.
+func (d *diagnosis) flow(behind []*Partition) *flow {
 	lags := map[string]int64{}
 	var f *flow
 	for _, p := range d.behind {
@@ -30,7 +37,7 @@ func (d *diagnosis) flow() *flow {
 			lags[p.Topic] += p.Unread
 		}
 	}
-	for _, p := range d.behind {
+	for _, p := range behind {
 		if p.Offset >= 0 && (f == nil || lags[p.Topic] > f.lag) {
 			f = &flow{topic: p.Topic, worst: p, lag: lags[p.Topic], consumed: d.Consumed[p.Topic]}
 		}
@@ -50,12 +57,16 @@ func (d *diagnosis) flow() *flow {
 
 // pace judges a group that is making progress.
 func (d *diagnosis) pace() *Finding {
-	f := d.flow()
+	judged := where(d.behind, func(p *Partition) bool { return p.Offset >= 0 && d.late(p) }) // a busy topic must not hide a slow one
+	keepsUp := len(judged) == 0
+	if keepsUp {
+		judged = d.behind
+	}
+	f := d.flow(judged)
 	if f == nil {
 		return nil
 	}
 	rates := fmt.Sprintf("reads %s records/s of %s, and producers write %s", rate(f.consumed), f.topic, rate(f.produced))
-	keepsUp := seconds(float64(f.lag)/f.consumed) <= lag.Recent || slices.Contains(d.KeepsUp, f.topic)
 	switch {
 	case keepsUp && slices.ContainsFunc(d.behind, func(p *Partition) bool { return p.Offset < 0 }):
 		return nil

@@ -54,7 +54,7 @@ var lagCases = []struct {
 		c.Must(err)
 		c.Pipe(strings.Repeat("x\n", 500), "topic produce grown --partition 3")
 		return func() {
-			why := c.says("unassigned", "no member is assigned grown-3, with 500 unread records")
+			why := c.says("unassigned", "no member is assigned to grown-3 (500 unread records)")
 			if d := e2e.Decoded[admin.GroupDescription](c.CommandLine, "group describe grown"); why.Uncommitted != 500 ||
 				len(d.Offsets) != 2 || len(why.Unassigned) != 2 {
 				c.Errorf("%+v, and %+v", d.Offsets, why)
