@@ -112,7 +112,7 @@ func acknowledgeExpired(c *Call, r *admincall.AcknowledgeRequest, reply respond[
 			reply(nil, err)
 			return
 		}
-		limitToLogStarts(c, im, change.Ranges, func(err *extension.Error) {
+		limitToLogStarts(c, im, change.Updates, func(err *extension.Error) {
 			if err != nil {
 				reply(nil, err)
 				return
@@ -126,7 +126,7 @@ func acknowledgeExpired(c *Call, r *admincall.AcknowledgeRequest, reply respond[
 }
 
 // limitToLogStarts shortens ranges to the offsets that are already deleted, so that no later loss can be acknowledged.
-func limitToLogStarts(c *Call, im *cluster.Image, ranges []cluster.UnreadRange, done func(*extension.Error)) {
+func limitToLogStarts(c *Call, im *cluster.Image, ranges []cluster.UnreadUpdate, done func(*extension.Error)) {
 	var failed *extension.Error
 	arrived := gather(len(ranges), func() { done(failed) })
 	for i := range ranges {
@@ -155,17 +155,22 @@ func resolveAcknowledgement(c *Call, im *cluster.Image, r *admincall.Acknowledge
 	if len(r.Group) > math.MaxInt16 {
 		return nil, extension.Errorf(kerror.InvalidGroupID, "the group's name is too long")
 	}
-	change := &cluster.UnreadChange{Acknowledge: true}
+	change := &cluster.UnreadChange{}
 	for _, name := range slices.Sorted(maps.Keys(r.Topics)) {
 		if err := requireOnTopic(c, admincall.AcknowledgeExpired.Name, describeTopic, name); err != nil {
 			return nil, err
 		}
 		t := im.Topics[name]
+		update := cluster.UnreadUpdate{Kind: cluster.UnreadAcknowledged, Group: r.Group, StoredAs: t.StoredAs()}
+		if len(r.Topics[name]) == 0 {
+			change.Updates = append(change.Updates, update)
+		}
 		for _, i := range slices.Sorted(maps.Keys(r.Topics[name])) {
 			if t.Partition(i) == nil {
 				return nil, extension.Errorf(kerror.UnknownTopicOrPartition, "topic %.255q has no partition %d", name, i)
 			}
-			change.Ranges = append(change.Ranges, cluster.UnreadRange{Group: r.Group, StoredAs: t.StoredAs(), Partition: i, To: r.Topics[name][i]})
+			update.Partition, update.To = i, r.Topics[name][i]
+			change.Updates = append(change.Updates, update)
 		}
 	}
 	return change, nil

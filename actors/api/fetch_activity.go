@@ -3,7 +3,6 @@ package api
 import (
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -38,7 +37,7 @@ func (c *Call) noteFetch(topic *cluster.Topic, readCommitted bool) {
 	if a == nil || a.client.ID != c.Header.ClientID {
 		all := &c.Client.Shared.fetching
 		all.remove(a)
-		a = &fetchActivity{client: admincall.LagClient{ID: strings.Clone(c.Header.ClientID), Host: c.Client.Host},
+		a = &fetchActivity{client: admincall.LagClient{ID: c.Header.ClientID, Host: c.Client.Host},
 			principal: c.Client.Principal}
 		c.Client.fetching = a
 		defer all.add(a)

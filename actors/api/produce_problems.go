@@ -44,7 +44,7 @@ type problemTable struct {
 // problem is one refused or expired batch.
 type problem struct {
 	topic    *cluster.Topic
-	clientID string // may point into the request
+	clientID string
 	records  int32
 	cause    string
 	// reason is called at most once per row and problemPeriod, so that a backfill of old records formats no text per batch.

@@ -16,7 +16,7 @@ const (
 	// UnreadShownFor is how long after the last loss a count of ExpiredUnread is shown.
 	UnreadShownFor = 7 * 24 * time.Hour
 	// maxUnreadBytes bounds the estimated memory of ExpiredUnread.
-	maxUnreadBytes = 2 << 20
+	maxUnreadBytes = 4 << 20
 )
 
 // UnreadCount counts the records of a topic that retention deleted before a group had committed them. It is immutable.
@@ -40,27 +40,50 @@ func (c *UnreadCount) Shown(now kafka.Timestamp) int64 {
 	return c.Records
 }
 
-func (c *UnreadCount) size() int { return 200 + len(c.Group) + 24*len(c.CountedTo) }
-
-// UnreadChange adds ranges to the counts. With Acknowledge, it instead resets the counts of the ranges' groups and topics,
-// and the ranges are never counted.
-type UnreadChange struct {
-	Ranges      []UnreadRange   `json:"Ranges"`
-	Acknowledge bool            `json:"Acknowledge,omitempty"`
-	At          kafka.Timestamp `json:"At"` // set by the metadata leader
+func (c *UnreadCount) size() int {
+	if len(c.CountedTo) == 0 {
+		return 100 + len(c.Group)
+	}
+	return 200 + len(c.Group) + 24*len(c.CountedTo)
 }
 
-// UnreadRange is the offsets [From, To) of a partition, which expired before a group had committed them.
-type UnreadRange struct {
+// priority orders counts for eviction. Dropping one of priority 0 loses no alarm.
+func (c *UnreadCount) priority(now kafka.Timestamp) int64 {
+	switch {
+	case c.Shown(now) > 0:
+		return 2
+	case c.Established:
+		return 1
+	}
+	return 0
+}
+
+// UnreadChange is a batch of updates to ExpiredUnread.
+type UnreadChange struct {
+	Updates []UnreadUpdate  `json:"Updates"`
+	At      kafka.Timestamp `json:"At"` // set by the metadata leader
+}
+
+// UnreadKind says what an UnreadUpdate does.
+type UnreadKind string
+
+// The kinds of UnreadUpdate.
+const (
+	UnreadLost         UnreadKind = "lost"          // the offsets [From, To) expired before the group had committed them
+	UnreadAcknowledged UnreadKind = "acknowledged"  // resets the count; offsets below To are never counted
+	UnreadEstablished  UnreadKind = "established"   // sets UnreadCount.Established
+	UnreadUnsubscribed UnreadKind = "unsubscribed"  // clears it
+	UnreadGroupDeleted UnreadKind = "group-deleted" // removes the group's counts in all topics
+)
+
+// UnreadUpdate changes the count of a group in a topic.
+type UnreadUpdate struct {
+	Kind      UnreadKind    `json:"Kind"`
 	Group     string        `json:"Group"`
 	StoredAs  kafka.TopicID `json:"StoredAs"`
-	Partition int32         `json:"Partition"`
-	From      int64         `json:"From"`
-	To        int64         `json:"To"`
-	// Established sets UnreadCount.Established. Such a range is empty.
-	Established bool `json:"Established,omitempty"`
-	// GroupDeleted removes all counts of Group. The other fields are zero.
-	GroupDeleted bool `json:"GroupDeleted,omitempty"`
+	Partition int32         `json:"Partition,omitempty"`
+	From      int64         `json:"From,omitempty"`
+	To        int64         `json:"To,omitempty"`
 }
 
 // ExpiredUnread is ordered by group and topic. It is immutable.
@@ -87,8 +110,8 @@ func (all ExpiredUnread) Get(group string, topic kafka.TopicID) UnreadCount {
 	return UnreadCount{}
 }
 
-// Dropped returns how many counts were dropped for lack of room while they were shown. It is kept as the count of no group
-// and no topic, and ages out like the others.
+// Dropped returns how many counts were dropped for lack of room while they were shown or established. It is kept as the count
+// of no group and no topic, and ages out like the others.
 func (all ExpiredUnread) Dropped(now kafka.Timestamp) int64 {
 	c := all.Get("", kafka.TopicID{})
 	return c.Shown(now)
@@ -98,8 +121,8 @@ func (all ExpiredUnread) Dropped(now kafka.Timestamp) int64 {
 func (all ExpiredUnread) With(change UnreadChange) ExpiredUnread {
 	next := slices.Clone(all)
 	var copied *UnreadCount // the count whose map this change already owns
-	for _, r := range change.Ranges {
-		if r.GroupDeleted {
+	for _, r := range change.Updates {
+		if r.Kind == UnreadGroupDeleted {
 			next = slices.DeleteFunc(next, func(c UnreadCount) bool { return c.Group == r.Group && c.StoredAs != kafka.TopicID{} })
 			copied = nil
 			continue
@@ -110,13 +133,15 @@ func (all ExpiredUnread) With(change UnreadChange) ExpiredUnread {
 		}
 		c := &next[i]
 		counted := c.CountedTo[r.Partition]
-		switch added := r.To - max(r.From, counted); {
-		case change.Acknowledge:
+		switch r.Kind {
+		case UnreadAcknowledged:
 			c.Records, c.AcknowledgedAt = 0, change.At
-		case r.Established:
-			c.Established = true
-		case added > 0:
-			c.Records, c.At = c.Shown(change.At)+added, change.At
+		case UnreadEstablished, UnreadUnsubscribed:
+			c.Established = r.Kind == UnreadEstablished
+		case UnreadLost:
+			if added := r.To - max(r.From, counted); added > 0 {
+				c.Records, c.At = c.Shown(change.At)+added, change.At
+			}
 		}
 		if r.To <= counted {
 			continue
@@ -131,7 +156,7 @@ func (all ExpiredUnread) With(change UnreadChange) ExpiredUnread {
 	return next.bounded(change.At)
 }
 
-// bounded drops counts until the rest fits: first those that are not shown, and the oldest first.
+// bounded drops counts until the rest fits: by priority, and the oldest first.
 func (all ExpiredUnread) bounded(now kafka.Timestamp) ExpiredUnread {
 	excess := -maxUnreadBytes
 	for i := range all {
@@ -142,7 +167,7 @@ func (all ExpiredUnread) bounded(now kafka.Timestamp) ExpiredUnread {
 	}
 	order := slices.Clone(all)
 	slices.SortStableFunc(order, func(a, b UnreadCount) int {
-		return cmp.Or(cmp.Compare(min(a.Shown(now), 1), min(b.Shown(now), 1)), cmp.Compare(max(a.At, a.AcknowledgedAt), max(b.At, b.AcknowledgedAt)))
+		return cmp.Or(cmp.Compare(a.priority(now), b.priority(now)), cmp.Compare(max(a.At, a.AcknowledgedAt), max(b.At, b.AcknowledgedAt)))
 	})
 	keep := slices.Repeat([]bool{true}, len(all))
 	var dropped int64
@@ -150,7 +175,7 @@ func (all ExpiredUnread) bounded(now kafka.Timestamp) ExpiredUnread {
 		i, _ := all.find(order[0].Group, order[0].StoredAs)
 		keep[i] = false
 		excess -= order[0].size()
-		dropped += min(order[0].Shown(now), 1)
+		dropped += min(order[0].priority(now), 1)
 	}
 	var kept ExpiredUnread
 	for i := range all {

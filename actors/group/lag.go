@@ -43,10 +43,10 @@ type lagMonitor struct {
 	published atomic.Pointer[lagReport] // read by /metrics
 
 	// See lag_watch.go and lag_faults.go.
-	memberless    int                          // watched groups without members
-	pendingRanges map[cluster.UnreadRange]bool // not stored in the metadata yet
-	storing       ask.Handle
-	faults        atomic.Pointer[faultReport] // read by /metrics
+	memberless     int                           // watched groups without members
+	pendingUpdates map[cluster.UnreadUpdate]bool // not stored in the metadata yet
+	storing        ask.Handle
+	faults         atomic.Pointer[faultReport] // read by /metrics
 }
 
 // lagTarget is the partition that an offset was committed for. stored is its topic's StoredAs, or zero if that is unknown:
@@ -62,17 +62,19 @@ type topicPartition struct {
 }
 
 type lagGroup struct {
-	id          string
-	members     int
-	idleSince   int64
-	offsets     map[*lagPartition]int64
-	packed      packedOffsets      // instead of offsets, while the group is idle
-	trend       *lagTrend          // nil without a console
-	watch       *lagWatch          // nil unless the group has been used lately
-	faults      map[faultKey]int64 // found by the last measurement
-	establishAt time.Duration      // monotonic; 0 until a measurement finds the group in use
-	gone        atomic.Bool
-	share       bool // its offsets are start offsets, and are known only while it is watched
+	id         string
+	members    int
+	idleSince  int64
+	offsets    map[*lagPartition]int64
+	packed     packedOffsets      // instead of offsets, while the group is idle
+	trend      *lagTrend          // nil without a console
+	watch      *lagWatch          // nil unless the group has been used lately
+	faults     map[faultKey]int64 // found by the last measurement
+	usedFor    time.Duration      // see addUse
+	measuredAt time.Duration      // monotonic
+	wasReading bool               // at measuredAt
+	gone       atomic.Bool
+	share      bool // its offsets are start offsets, and are known only while it is watched
 }
 
 // lagPartition is a partition for which at least one group has an offset, or should have one.
@@ -93,7 +95,7 @@ type lagPartition struct {
 
 func newLagMonitor(node *actors.Node) *lagMonitor {
 	l := &lagMonitor{node: node, groups: map[lagKey]*lagGroup{}, partitions: map[lagTarget]*lagPartition{},
-		pendingRanges: map[cluster.UnreadRange]bool{}, box: node.NewBox()}
+		pendingUpdates: map[cluster.UnreadUpdate]bool{}, box: node.NewBox()}
 	l.published.Store(&lagReport{})
 	l.faults.Store(&faultReport{})
 	node.Metrics.RegisterMetricsWriter(l.writeMetrics)
@@ -145,7 +147,7 @@ func (l *lagMonitor) topicInUse(topic string) bool {
 }
 
 func (l *lagMonitor) arm() {
-	if !l.timer.Pending() && len(l.groups)+len(l.pendingRanges) > 0 {
+	if !l.timer.Pending() && len(l.groups)+len(l.pendingUpdates) > 0 {
 		l.timer = l.box.After(lagEvery, func() {
 			l.measure()
 			l.arm()

@@ -25,13 +25,13 @@ const (
 	uncommittedFor = 5 * time.Minute
 	// unknownFor is how many measurements in a row a partition may miss, as during an election.
 	unknownFor = 4
-	// A group that is still in use after establishedAfter is no test run. If it stops, it raises alarms for stoppedFor,
+	// A group that has been in use for establishedAfter in all is no test run. If it stops, it raises alarms for stoppedFor,
 	// which covers the warning for a topic with the default retention.
 	establishedAfter = time.Hour
 	stoppedFor       = 7 * 24 * time.Hour
-	// maxPendingRanges bounds the ranges that wait for the metadata leader, and maxRangesAtOnce those of one command.
-	maxPendingRanges = 20_000
-	maxRangesAtOnce  = 1000
+	// maxPendingUpdates bounds the updates that wait for the metadata leader, and maxUpdatesAtOnce those of one command.
+	maxPendingUpdates = 20_000
+	maxUpdatesAtOnce  = 1000
 )
 
 // faultKind is a way in which a group misses records without its lag showing it.
@@ -105,24 +105,30 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 	if w == nil {
 		w = &lagWatch{}
 	}
-	inUse, faults := w.inUse(now), map[faultKey]int64{}
-	establish := inUse && g.dueToEstablish(now) && im.AtLeast(cluster.Level8)
+	reading, faults := w.inUse(now) && !w.joining, map[faultKey]int64{}
+	establish := g.addUse(reading, now) && im.AtLeast(cluster.Level8)
 	for p, offset := range l.positionsOf(g) {
 		t := im.ByGroup[p.log].Topic
 		if p.deleted || t == nil || t.Deletion != nil || t.Mirror.IsCopy() { // the source has a mirror's consumers
 			continue
 		}
 		count := im.ExpiredUnread.Get(g.id, t.StoredAs())
-		if w.unsubscribedFrom(p.topic) || (!w.hasMembers && g.acknowledgedSinceUse(count)) {
+		if w.unsubscribedFrom(p.topic, now) {
+			if count.Established {
+				l.queue(cluster.UnreadUpdate{Kind: cluster.UnreadUnsubscribed, Group: g.id, StoredAs: t.StoredAs()})
+			}
+			continue
+		}
+		if !w.hasMembers && g.acknowledgedSinceUse(count) {
 			continue
 		}
 		if establish && !count.Established {
-			l.queue(cluster.UnreadRange{Group: g.id, StoredAs: t.StoredAs(), Established: true})
+			l.queue(cluster.UnreadUpdate{Kind: cluster.UnreadEstablished, Group: g.id, StoredAs: t.StoredAs()})
 		}
 		expired := func(r lag.Retention, from, to int64) {
 			from, to = max(from, r.From, count.CountedTo[p.partition]), min(to, r.To)
 			if from < to {
-				l.queue(cluster.UnreadRange{Group: g.id, StoredAs: t.StoredAs(), Partition: p.partition, From: from, To: to})
+				l.queue(cluster.UnreadUpdate{Kind: cluster.UnreadLost, Group: g.id, StoredAs: t.StoredAs(), Partition: p.partition, From: from, To: to})
 			}
 		}
 		if p.known && !g.share { // share-partitions count their own skips
@@ -130,28 +136,31 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 				expired(l.retentionAt(p, j.at), j.from, j.to)
 			}
 		}
-		if p.known && offset >= 0 && (inUse || l.stoppedIn(g, count)) {
+		if p.known && offset >= 0 && (reading || l.stoppedIn(g, count)) {
 			expired(p.retention, offset, p.retention.To)
 			// Records that arrive with old timestamps are expiring at once, so they must stay unread for two measurements.
 			if n := p.retention.Expiring(offset, int64(p.start)); n > 0 && offset < p.earlier.ExpiringTo {
 				faults[faultKey{faultExpiring, g.id, p.topic}] += n
 			}
 		}
-		if inUse {
+		if reading {
 			w.partitionFaults(p, offset, now, func(k faultKind) { faults[faultKey{k, g.id, p.topic}]++ })
 		}
 	}
 	return faults
 }
 
-// dueToEstablish is called while a group is in use. It returns true once in each establishedAfter, but not in the first.
-func (g *lagGroup) dueToEstablish(now time.Duration) bool {
-	if now < g.establishAt {
+// addUse adds up the time between measurements that find the group in use. It reports whether another establishedAfter is full.
+func (g *lagGroup) addUse(reading bool, now time.Duration) bool {
+	if reading && g.wasReading {
+		g.usedFor += now - g.measuredAt
+	}
+	g.wasReading, g.measuredAt = reading, now
+	if g.usedFor < establishedAfter {
 		return false
 	}
-	due := g.establishAt != 0
-	g.establishAt = now + establishedAfter
-	return due
+	g.usedFor = 0
+	return true
 }
 
 // acknowledgedSinceUse reports whether `group acknowledge` came after the group's last commit and member.
@@ -207,37 +216,37 @@ func (w *lagWatch) partitionFaults(p *lagPartition, offset int64, now time.Durat
 	}
 }
 
-func (l *lagMonitor) queue(r cluster.UnreadRange) {
-	if len(l.pendingRanges) < maxPendingRanges {
-		l.pendingRanges[r] = true
+func (l *lagMonitor) queue(r cluster.UnreadUpdate) {
+	if len(l.pendingUpdates) < maxPendingUpdates {
+		l.pendingUpdates[r] = true
 	}
 }
 
 // forgetCounts removes the counts of a deleted group, so that a later group of its name does not inherit them.
 func (l *lagMonitor) forgetCounts(group string) {
-	maps.DeleteFunc(l.pendingRanges, func(r cluster.UnreadRange, _ bool) bool { return r.Group == group })
+	maps.DeleteFunc(l.pendingUpdates, func(r cluster.UnreadUpdate, _ bool) bool { return r.Group == group })
 	if len(l.node.View.Image().ExpiredUnread.Of(group)) > 0 {
-		l.queue(cluster.UnreadRange{Group: group, GroupDeleted: true})
+		l.queue(cluster.UnreadUpdate{Kind: cluster.UnreadGroupDeleted, Group: group})
 		l.storeExpired()
 	}
 }
 
-// storeExpired passes the queued ranges to the metadata leader. After a failure, the next measurement tries again.
+// storeExpired passes the queued updates to the metadata leader. After a failure, the next measurement tries again.
 func (l *lagMonitor) storeExpired() {
-	if len(l.pendingRanges) == 0 || l.storing.Pending() {
+	if len(l.pendingUpdates) == 0 || l.storing.Pending() {
 		return
 	}
-	ranges := slices.SortedFunc(maps.Keys(l.pendingRanges), func(a, b cluster.UnreadRange) int {
+	updates := slices.SortedFunc(maps.Keys(l.pendingUpdates), func(a, b cluster.UnreadUpdate) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), slices.Compare(a.StoredAs[:], b.StoredAs[:]),
-			cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To))
+			cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To), cmp.Compare(a.Kind, b.Kind))
 	})
-	change := cluster.UnreadChange{Ranges: ranges[:min(len(ranges), maxRangesAtOnce)]}
+	change := cluster.UnreadChange{Updates: updates[:min(len(updates), maxUpdatesAtOnce)]}
 	l.storing = ask.Propose(l.box, message.CmdUpdateExpired, change, lagEvery, func(_ json.RawMessage, err error) {
 		if err != nil {
 			return
 		}
-		for _, r := range change.Ranges {
-			delete(l.pendingRanges, r)
+		for _, r := range change.Updates {
+			delete(l.pendingUpdates, r)
 		}
 		l.announceFaults()
 		l.storeExpired()

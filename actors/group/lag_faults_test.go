@@ -51,15 +51,15 @@ func (l lagTest) expectFault(k faultKind, want bool) {
 	}
 }
 
-// store applies the queued ranges as the metadata leader would, and returns g's count.
+// store applies the queued updates as the metadata leader would, and returns g's count.
 func (l lagTest) store(acknowledge bool) int64 {
 	im := *l.Node.View.Image()
-	change := cluster.UnreadChange{At: kafka.Timestamp(l.Node.Expiry().Now.UnixMilli()), Acknowledge: acknowledge}
-	change.Ranges = slices.SortedFunc(maps.Keys(l.monitor.pendingRanges), func(a, b cluster.UnreadRange) int { return int(a.From - b.From) })
+	change := cluster.UnreadChange{At: kafka.Timestamp(l.Node.Expiry().Now.UnixMilli())}
+	change.Updates = slices.SortedFunc(maps.Keys(l.monitor.pendingUpdates), func(a, b cluster.UnreadUpdate) int { return int(a.From - b.From) })
 	if acknowledge {
-		change.Ranges = []cluster.UnreadRange{{Group: "g", StoredAs: im.Topics["t"].StoredAs()}}
+		change.Updates = []cluster.UnreadUpdate{{Kind: cluster.UnreadAcknowledged, Group: "g", StoredAs: im.Topics["t"].StoredAs()}}
 	}
-	clear(l.monitor.pendingRanges)
+	clear(l.monitor.pendingUpdates)
 	im.ExpiredUnread = im.ExpiredUnread.With(change)
 	l.Node.View.Publish(&im)
 	return im.ExpiredUnread.Get("g", im.Topics["t"].StoredAs()).Records
@@ -279,6 +279,44 @@ func TestAbandonedTopicRaisesNoAlarm(t *testing.T) {
 	l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: membership{hasMembers: true, topics: []string{"other"}}})
 	l.probe(due)
 	l.expectFault(faultExpiring, false)
+}
+
+func TestFormerTopicIsNoLoss(t *testing.T) {
+	key := lagKey{"a", "g"}
+	l := newFaultTest(t, 1)
+	l.commit("a", "g", 1, 10)
+	l.probe(message.DescribeReplicaReply{HighWatermark: 10})
+	l.Passed += establishedAfter
+	l.probe(message.DescribeReplicaReply{HighWatermark: 10})
+	l.store(false)
+	for _, m := range []membership{
+		{hasMembers: true, topics: []string{"other"}},
+		{topics: []string{"other"}},       // a deployment
+		{},                                // on another coordinator
+		{hasMembers: true, joining: true}, // its first rebalance
+	} {
+		l.Hand(l.monitor, &membersChanged{Key: key, membership: m})
+		l.probe(l.expiredTo(1010))
+		if got := l.store(false); got != 0 {
+			t.Fatalf("%+v: %d records are counted", m, got)
+		}
+	}
+}
+
+func TestShortRunsEstablishNoGroup(t *testing.T) {
+	key := lagKey{"a", "g"}
+	l := newFaultTest(t, 1)
+	l.commit("a", "g", 1, 10)
+	for range 3 {
+		for _, running := range []bool{true, true, false} {
+			l.Hand(l.monitor, &membersChanged{Key: key, membership: membership{hasMembers: running, topics: []string{"t"}}})
+			l.probe(message.DescribeReplicaReply{HighWatermark: 10})
+		}
+		l.Passed += 24 * time.Hour
+	}
+	if len(l.monitor.pendingUpdates) > 0 {
+		t.Errorf("queued: %v", l.monitor.pendingUpdates)
+	}
 }
 
 func TestFaultsHaveAlerts(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 // membership is what the lag monitor needs to know about a group's members. It is immutable.
 type membership struct {
 	hasMembers bool
+	joining    bool     // the group has members, but has not been stable yet, so topics is unknown
 	topics     []string // to which they subscribe, sorted
 	// assigned is nil unless the group is stable and its members assign the partitions themselves. The coordinator's
 	// assignors leave none out.
@@ -23,18 +24,13 @@ func (m *membership) unassigned(p topicPartition) bool {
 	return subscribed && m.assigned != nil && !m.assigned[p]
 }
 
-// unsubscribedFrom reports whether the members are known not to subscribe to a topic. Its offsets stay until they expire.
-func (m *membership) unsubscribedFrom(topic string) bool {
-	_, subscribed := slices.BinarySearch(m.topics, topic)
-	return m.hasMembers && len(m.topics) > 0 && !subscribed
-}
-
 // membersReport decides when a group's actor sends membersChanged.
 type membersReport struct {
 	status  status // as last seen
 	sent    membership
 	joins   int // not reported yet
 	started bool
+	settled bool // the group has been stable
 }
 
 // count counts a request if a consumer starts with it.
@@ -70,7 +66,9 @@ func (a *groupActor) reportMembers(ctx actor.Context, k kind, s status) {
 	}
 	if s.state == stable.String() {
 		m.topics, m.assigned = a.m.subscriptions()
+		r.settled = true
 	}
+	m.joining = m.hasMembers && !r.settled
 	a.reported = true
 	ctx.Send(a.lag, &membersChanged{Key: a.lagKey(), membership: m, Share: share, Joins: r.joins})
 	r.sent, r.joins, r.started = m, 0, true

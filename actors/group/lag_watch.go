@@ -84,6 +84,13 @@ func (w *lagWatch) inUse(now time.Duration) bool {
 	return w.hasMembers || now < w.inUseUntil || restarting
 }
 
+// unsubscribedFrom reports whether the group's present or last members are known not to subscribe to a topic. Its offsets stay
+// until they expire. Consumers that commit without joining may read any topic.
+func (w *lagWatch) unsubscribedFrom(topic string, now time.Duration) bool {
+	_, subscribed := slices.BinarySearch(w.topics, topic)
+	return len(w.topics) > 0 && !subscribed && now >= w.inUseUntil
+}
+
 func (w *lagWatch) joinsSince(t time.Duration) int {
 	earlier, _ := slices.BinarySearch(w.joins, t)
 	return len(w.joins) - earlier
@@ -232,7 +239,7 @@ func (l *lagMonitor) unwatch(g *lagGroup) {
 			l.release(p)
 		}
 	}
-	g.watch = nil
+	g.watch, g.wasReading = nil, false
 	if g.share {
 		l.releaseAll(g)
 	}

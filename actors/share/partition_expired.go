@@ -23,9 +23,9 @@ func (p *partition) countExpired(from int64) {
 		if err != nil || topic == nil || m.Retention.Expired(from) == 0 {
 			return
 		}
-		lost := cluster.UnreadRange{Group: p.at.Group, StoredAs: topic.StoredAs(), Partition: p.at.Index,
+		lost := cluster.UnreadUpdate{Kind: cluster.UnreadLost, Group: p.at.Group, StoredAs: topic.StoredAs(), Partition: p.at.Index,
 			From: max(from, m.Retention.From), To: m.Retention.To}
-		change := cluster.UnreadChange{Ranges: []cluster.UnreadRange{lost}}
+		change := cluster.UnreadChange{Updates: []cluster.UnreadUpdate{lost}}
 		ask.Propose(p.box, message.CmdUpdateExpired, change, countTimeout, func(_ json.RawMessage, err error) {
 			if err != nil {
 				p.node.Env.Log.Warn("cannot record that records expired unread", "group", p.at.Group, "topic", topic.Name,

@@ -97,7 +97,7 @@ var AcknowledgeExpired = &extension.Call[AcknowledgeRequest, extension.None]{Nam
 		{Operation: acl.Read, Resource: acl.Group, Name: func(r *AcknowledgeRequest) string { return r.Group }}}}
 
 // AcknowledgeRequest has, by topic and partition, the offsets below which expired records are not to be counted any more.
-// An offset counts only up to the log start, so any but 0 must be sent to the partition's leader.
+// An offset counts only up to the log start, so it must be sent to the partition's leader. A topic needs no offsets.
 type AcknowledgeRequest struct {
 	Group  string                     `json:"group"`
 	Topics map[string]map[int32]int64 `json:"topics"`

@@ -111,7 +111,7 @@ var catalog = []section{
 			"Records between a group's committed offsets and the high watermarks."},
 		{"chronik_group_topic_lag_seconds", Gauge, "group, topic",
 			"Estimated age of the oldest record that the group has not committed."},
-		{"chronik_group_topic_behind_log_start_records", Gauge, "group, topic", "Expired offsets that any group, even an unused one, has yet to skip."},
+		{"chronik_group_topic_behind_log_start_records", Gauge, "group, topic", "Offsets from the committed one onward that retention has deleted, also for unused groups."},
 		{"chronik_group_topic_expired_records", Gauge, "group, topic", "Offsets that retention deleted unread."},
 		{"chronik_group_topic_expiring_records", Gauge, "group, topic", "Unread offsets that retention deletes soon."},
 		{"chronik_group_topic_unassigned_partitions", Gauge, "group, topic", "Partitions with unread records and no consumer."},

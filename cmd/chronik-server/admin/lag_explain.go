@@ -63,12 +63,11 @@ type Explanation struct {
 // nodeLagFacts joins the answers of all nodes to admincall.LagFacts.
 type nodeLagFacts struct {
 	err        error // nil if all nodes have answered
-	measured   bool  // some node has
 	counts     bool  // the cluster counts expired records
 	partitions map[TopicPartition]ledPartition
 	expired    map[string]map[string]admincall.ExpiredCount // by group and topic
 	fetchers   map[admincall.LagClient][]admincall.Fetcher
-	nodes      int
+	nodes      int // that have answered
 	// coordinator is the answer of the node that coordinates the group to be explained.
 	coordinator admincall.NodeLagFacts
 }
@@ -105,7 +104,7 @@ func (svc *GroupService) lagFacts(ctx context.Context, req admincall.LagFactsReq
 		}
 		return []answer{{all, node}}, nil
 	})
-	out.err, out.nodes, out.measured = err, len(answers), len(answers) > 0
+	out.err, out.nodes = err, len(answers)
 	for _, a := range answers {
 		out.counts = out.counts || a.Counts
 		for _, p := range a.Partitions {
@@ -246,8 +245,9 @@ func (svc *GroupService) Explain(ctx context.Context, d *GroupDescription) {
 	unassigned, complete := svc.findUnassigned(ctx, d)
 	e := &Explanation{Unassigned: unassigned}
 	d.Why = e
+	partitions := d.AllPartitions()
 	req := admincall.LagFactsRequest{Groups: []string{d.Name}, Explain: &d.Name, Partitions: map[string][]int32{}}
-	for _, x := range d.AllPartitions() {
+	for _, x := range partitions {
 		if x.Lag != 0 || x.Offset < x.StartOffset {
 			req.Partitions[x.Topic] = append(req.Partitions[x.Topic], x.Partition)
 		}
@@ -260,24 +260,32 @@ func (svc *GroupService) Explain(ctx context.Context, d *GroupDescription) {
 	}
 	nodes := svc.lagFacts(ctx, req, d.Coordinator)
 	e.History = list(nodes.coordinator.History)
-	facts := d.facts(nodes)
+	facts := d.facts(partitions, nodes)
 	if !complete {
 		facts.Incomplete, e.Uncommitted = true, lag.Unknown
 	}
 	facts.Expired, e.Expired = nodes.expiredOf(d.Name, d.deletedOffsets())
 	svc.nameTransactions(ctx, facts.Partitions)
-	for _, x := range d.AllPartitions() {
+	for _, x := range partitions {
 		if x.Offset < 0 {
 			e.addUncommitted(span{start: x.StartOffset, end: x.EndOffset})
 		} else if x.beyondEnd() {
 			e.BeyondEnd++
 		}
 	}
+	if slices.ContainsFunc(d.Offsets, func(x PartitionLag) bool { return x.EndOffset < 0 }) {
+		e.markUnavailable()
+	}
 	e.Findings = lagcause.Diagnose(facts)
 }
 
 func (x PartitionLag) beyondEnd() bool {
 	return x.EndOffset >= 0 && x.Offset > x.EndOffset && x.DelayMs == 0
+}
+
+// markUnavailable records that a partition with an offset has not answered, so that a count of 0 proves nothing.
+func (u *Unread) markUnavailable() {
+	u.Expired, u.BeyondEnd = cmp.Or(u.Expired, lag.Unknown), cmp.Or(u.BeyondEnd, lag.Unknown)
 }
 
 func (u *Unread) addUncommitted(log span) {
@@ -299,8 +307,8 @@ func (d *GroupDescription) deletedOffsets() map[TopicPartition]int64 {
 	return deleted
 }
 
-func (d *GroupDescription) facts(nodes *nodeLagFacts) lagcause.Facts {
-	f := lagcause.Facts{Group: d.Name, Type: d.Type, State: d.State, Measured: nodes.measured, Consumed: nodes.coordinator.Consumed,
+func (d *GroupDescription) facts(partitions []PartitionLag, nodes *nodeLagFacts) lagcause.Facts {
+	f := lagcause.Facts{Group: d.Name, Type: d.Type, State: d.State, Measured: nodes.nodes > 0, Consumed: nodes.coordinator.Consumed,
 		KeepsUp: nodes.coordinator.KeepsUp, JoinsWithoutCommit: nodes.coordinator.JoinsWithoutCommit,
 		CommitInterval: time.Duration(nodes.coordinator.CommitIntervalMs) * time.Millisecond}
 	index, subscribed := map[string]int{}, map[string]bool{}
@@ -317,7 +325,7 @@ func (d *GroupDescription) facts(nodes *nodeLagFacts) lagcause.Facts {
 	for _, p := range nodes.coordinator.Progress {
 		progress[TopicPartition{p.Topic, p.Partition}] = p
 	}
-	for _, x := range d.AllPartitions() {
+	for _, x := range partitions {
 		log := nodes.partitions[x.TopicPartition]
 		p := lagcause.Partition{Topic: x.Topic, Index: x.Partition, Offset: x.Offset, Next: max(x.Offset, x.StartOffset), End: x.EndOffset,
 			Unread: x.Lag, Age: time.Duration(x.LagSeconds * float64(time.Second)), Subscribed: subscribed[x.Topic], Produced: -1,
@@ -394,7 +402,7 @@ func (svc *GroupService) AcknowledgeExpired(ctx context.Context, name string) (m
 	deleted := d.deletedOffsets()
 	nodes := svc.lagFacts(ctx, admincall.LagFactsRequest{Groups: []string{name}, Partitions: partitionsByTopic(deleted)}, d.Coordinator)
 	counts, total := nodes.expiredOf(name, deleted)
-	if nodes.measured && !nodes.counts {
+	if nodes.nodes > 0 && !nodes.counts {
 		return nil, fail(kerr.UnsupportedVersion, "expired records are counted from feature level 8 on; run %s", remedy.Upgrade.With())
 	}
 	if total < 0 {
@@ -420,7 +428,7 @@ func (svc *GroupService) AcknowledgeExpired(ctx context.Context, name string) (m
 			}
 		}
 	}
-	// The coordinator comes last, so that its next answer has the result. Partition 0 stands for the topic.
+	// The coordinator comes last, so that its next answer has the result.
 	topics := map[string]bool{}
 	for topic := range counts {
 		topics[topic] = true
@@ -429,7 +437,7 @@ func (svc *GroupService) AcknowledgeExpired(ctx context.Context, name string) (m
 		topics[x.Topic] = true
 	}
 	for _, topic := range sortedKeys(topics) {
-		if err := svc.acknowledge(ctx, d.Coordinator, name, topic, map[int32]int64{0: 0}); err != nil {
+		if err := svc.acknowledge(ctx, d.Coordinator, name, topic, nil); err != nil {
 			return nil, err
 		}
 	}

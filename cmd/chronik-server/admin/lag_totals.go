@@ -165,6 +165,9 @@ func (svc *OffsetService) fillBacklogs(ctx context.Context, offsets groupOffsets
 		total, unavailable := logs.totalLag(own)
 		err = cmp.Or(err, unavailable)
 		rows[name].Lag, rows[name].Uncommitted = total, logs.uncommitted(own)
+		if len(own) == 0 && rows[name].State != "Empty" { // its topics are unknown here
+			rows[name].Uncommitted = lag.Unknown
+		}
 		deleted[name] = map[TopicPartition]int64{}
 		var beyondEnd int64
 		for p, o := range own {
@@ -176,9 +179,7 @@ func (svc *OffsetService) fillBacklogs(ctx context.Context, offsets groupOffsets
 				beyondEnd++
 			}
 		}
-		if unavailable == nil || beyondEnd > 0 {
-			rows[name].BeyondEnd = beyondEnd
-		}
+		rows[name].BeyondEnd = beyondEnd
 	}
 	req := admincall.LagFactsRequest{Groups: sortedKeys(offsets), Partitions: partitionsByTopic(anyDeleted)}
 	nodes := svc.client.Groups.lagFacts(ctx, req, AllNodes)
@@ -188,6 +189,9 @@ func (svc *OffsetService) fillBacklogs(ctx context.Context, offsets groupOffsets
 			total = byTopic[topic]
 		}
 		rows[name].Expired = total
+		if _, unavailable := logs.totalLag(offsets[name]); unavailable != nil {
+			rows[name].markUnavailable()
+		}
 	}
 	return err
 }

@@ -88,10 +88,10 @@ function partitionsTab(view, name) {
 const expired = problem => problem.cause === 'EXPIRED_ON_ARRIVAL';
 
 function problemsTab(view, name) {
-  return live(view, `${topicPath(name)}/problems`, () => listQuery(view), data => card('Refused and expired records, for 24 hours or since a node started',
+  return live(view, `${topicPath(name)}/problems`, () => listQuery(view), data => card('Refused and expired records in the last 24 hours (a node forgets them when it restarts)',
     table([
       ['Cause', p => badge(p.cause, expired(p) ? 'warning' : 'critical'), '', 'cause'],
-      ['Producer', p => [h('div', p.client_id), muted(`${p.principal} at ${p.host}`)], 'wrap', 'client_id'],
+      ['Producer', p => [h('div', p.client_id), p.host ? muted(`${p.principal} at ${p.host}`) : null], 'wrap', 'client_id'],
       ['Records', p => count(p.records), 'number', 'records'],
       timeColumn('Last seen', p => p.last_ms, 'optional', 'last_ms'),
       ['Reason', p => p.reason, 'wrap'],

@@ -37,7 +37,7 @@ func problemTable(s *term.Sheet, found *admin.ProduceProblems) {
 	}
 	s.Line("")
 	if len(rows) > 0 {
-		s.Line("records that were refused, or expired on arrival, in the last 24 hours or since a node started:")
+		s.Line("records refused or expired on arrival in the last 24 hours (a node forgets them when it restarts):")
 		s.Row("CAUSE", "RECORDS", "LAST SEEN", "CLIENT ID", "PRINCIPAL", "HOST", "REASON")
 	}
 	for _, p := range rows[:min(len(rows), maxProblemRows)] {
