@@ -105,7 +105,7 @@ func TestExplainAddresses(t *testing.T) {
 		_, failure := c.Topics.Create(t.Context(), NewTopic{Name: "t"})
 		for err, want := range map[error]bool{failure: true, context.DeadlineExceeded: true, ErrNotFound: false, kerr.PolicyViolation: false} {
 			got := c.ExplainAddresses(err)
-			if !errors.Is(got, err) || strings.Contains(got.Error(), "node 1 advertises fake:1") != want {
+			if !errors.Is(got, err) || strings.Contains(got.Error(), "node 1 is down, or its advertised address fake:1") != want {
 				t.Errorf("%v became %v", err, got)
 			}
 		}

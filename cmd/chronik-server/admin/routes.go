@@ -86,7 +86,7 @@ func (c *Client) ExplainAddresses(err error) error {
 	var hints []string
 	for _, id := range slices.Sorted(maps.Keys(c.routes.failed)) {
 		f := c.routes.failed[id]
-		hint := fmt.Sprintf("node %d advertises %s, which cannot be used from here", id, f.address)
+		hint := fmt.Sprintf("node %d is down, or its advertised address %s cannot be used from here", id, f.address)
 		if strings.Contains(err.Error(), f.cause.Error()) { // kadm keeps only the text of some errors
 			hints = append(hints, hint)
 		} else if !isRefusal(err) {
