@@ -40,7 +40,7 @@ func lagFacts(c *Call, r *admincall.LagFactsRequest, reply respond[admincall.Nod
 		out.Consumed, out.CommitIntervalMs = m.Consumed, m.CommitInterval.Milliseconds()
 		maps.DeleteFunc(out.Consumed, func(topic string, _ float64) bool { return !visible(topic) })
 		out.KeepsUp = slices.DeleteFunc(m.KeepsUp, func(topic string) bool { return !visible(topic) })
-		out.JoinsWithoutCommit = m.JoinsWithoutCommit
+		out.JoinsWithoutCommit, out.OffsetsLeftMs = m.JoinsWithoutCommit, m.OffsetsLeft.Milliseconds()
 		out.AllVisible = !slices.ContainsFunc(m.Topics, func(topic string) bool { return !visible(topic) })
 		if !out.AllVisible {
 			return

@@ -44,6 +44,7 @@ const (
 	faultUncommitted
 	faultBeyondEnd
 	faultUnknown
+	faultOffsetsExpiring
 )
 
 // faultKinds has a row for each faultKind. problem takes the group, the metric's value with its unit, and the topic.
@@ -63,6 +64,8 @@ var faultKinds = [...]struct {
 		"group %q: offset beyond the end in %s of topic %s; new records will be skipped"},
 	faultUnknown: {health.GroupLagUnknown, "chronik_group_topic_unknown_partitions", "partition",
 		"group %q: lag unknown; no answer from %s of topic %s"},
+	faultOffsetsExpiring: {health.GroupOffsetsExpiring, "chronik_group_topic_expiring_offsets", "partition",
+		"group %q: its offsets will soon expire, with unread records in %s of topic %s"},
 }
 
 type faultKey struct {
@@ -91,7 +94,7 @@ func (l *lagMonitor) findFaults() {
 			l.endMeasurement(g, now)
 			g.faults = l.groupFaults(im, g, now)
 			maps.DeleteFunc(w.jumps, func(p *lagPartition, _ []jump) bool { return p.known || p.deleted })
-		} else if l.hasStopped(im, g) {
+		} else if l.hasStopped(im, g) || l.offsetsExpireSoon(g) {
 			g.faults = l.groupFaults(im, g, now)
 		}
 	}
@@ -143,6 +146,10 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 				faults[faultKey{faultExpiring, g.id, p.topic}] += n
 			}
 		}
+		// A single offset may be a transaction marker, which consumers need not commit.
+		if count.Established && p.known && offset >= 0 && p.end-p.position(offset) > 1 && l.offsetsExpireSoon(g) {
+			faults[faultKey{faultOffsetsExpiring, g.id, p.topic}]++
+		}
 		if reading {
 			w.partitionFaults(p, offset, now, func(k faultKind) { faults[faultKey{k, g.id, p.topic}]++ })
 		}
@@ -177,6 +184,17 @@ func (l *lagMonitor) stoppedIn(g *lagGroup, c cluster.UnreadCount) bool {
 // hasStopped is stoppedIn for any topic.
 func (l *lagMonitor) hasStopped(im *cluster.Image, g *lagGroup) bool {
 	return slices.ContainsFunc(im.ExpiredUnread.Of(g.id), func(c cluster.UnreadCount) bool { return l.stoppedIn(g, c) })
+}
+
+// offsetsLeft returns the time until the offsets of an idle group expire. expires is false for other groups.
+func (l *lagMonitor) offsetsLeft(g *lagGroup) (left time.Duration, expires bool) {
+	return l.node.Config().OffsetsRetention - idleTime(g.idleSince, l.node.Expiry().Now), g.idleSince != inUse && !g.share
+}
+
+// offsetsExpireSoon reports whether a group is in the last fifth of offsets.retention.minutes.
+func (l *lagMonitor) offsetsExpireSoon(g *lagGroup) bool {
+	left, expires := l.offsetsLeft(g)
+	return expires && left < l.node.Config().OffsetsRetention/5
 }
 
 // retentionAt returns what retention is known to have deleted by the time of a commit since the last measurement.
@@ -296,7 +314,7 @@ func (f fault) condition() health.Condition {
 		return c.Advise("consumers with auto.offset.reset=latest also skip the retained records; `chronik-server group why %s` "+
 			"shows the reset that recovers them. Afterwards run %s, or delete the group if it is no longer used",
 			config.Quote(f.group), acknowledge)
-	case faultExpiring:
+	case faultExpiring, faultOffsetsExpiring:
 		return c.Advise("%s; if the group has stopped for good, delete it or run %s", why, acknowledge)
 	}
 	return c.Advise("%s", why)

@@ -12,6 +12,7 @@ import (
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
+	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/protocol/lag"
@@ -21,8 +22,12 @@ import (
 // newFaultTest has a group g whose member is assigned all partitions of t.
 func newFaultTest(t *testing.T, partitions int) lagTest {
 	l := newLagTest(t, partitions)
+	c := *l.Node.Config()
+	c.OffsetsRetention = 30 * 24 * time.Hour
+	l.Node.Config = func() *config.Broker { return &c }
 	im := *l.Node.View.Image()
 	im.Topics["t"].ID = [16]byte{1}
+	im.ByID = map[kafka.TopicID]*cluster.Topic{im.Topics["t"].ID: im.Topics["t"]}
 	im.Levels = map[string]int16{cluster.ChronikVersion: int16(cluster.Level8)}
 	im.ByGroup = map[wal.GroupID]cluster.PartitionRef{5: {Topic: im.Topics["t"]}}
 	l.Node.View.Publish(&im)
@@ -279,6 +284,45 @@ func TestAbandonedTopicRaisesNoAlarm(t *testing.T) {
 	l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: membership{hasMembers: true, topics: []string{"other"}}})
 	l.probe(due)
 	l.expectFault(faultExpiring, false)
+}
+
+// stopEstablished stops g at offset 10 after a long use, and moves it to a coordinator that knows only what is durable.
+func (l lagTest) stopEstablished() {
+	l.commit("a", "g", 1, 10)
+	l.probe(message.DescribeReplicaReply{HighWatermark: 10})
+	l.Passed += establishedAfter
+	l.probe(message.DescribeReplicaReply{HighWatermark: 10})
+	l.store(false)
+	packed := l.stop(10)
+	l.Hand(l.monitor, &offsetsGone{Key: packed.Key})
+	l.Hand(l.monitor, packed)
+}
+
+func TestStoppedGroupLosesRecordsWithoutAnOffset(t *testing.T) {
+	l := newFaultTest(t, 2)
+	l.stopEstablished()
+	l.probe(message.DescribeReplicaReply{HighWatermark: 10})
+	l.Passed += 48 * time.Hour
+	l.probe(l.expiredTo(1010))
+	if got := l.store(false); got != 2000 {
+		t.Errorf("%d records are counted", got)
+	}
+}
+
+func TestOffsetsNearExpiry(t *testing.T) {
+	l := newFaultTest(t, 1)
+	l.stopEstablished()
+	behind := message.DescribeReplicaReply{HighWatermark: 500}
+	l.probe(behind)
+	l.expectFault(faultOffsetsExpiring, false)
+	l.Passed += l.Node.Config().OffsetsRetention / 10 * 9
+	l.probe(message.DescribeReplicaReply{HighWatermark: 11})
+	l.expectFault(faultOffsetsExpiring, false)
+	l.probe(behind)
+	l.expectFault(faultOffsetsExpiring, true)
+	l.store(true)
+	l.probe(behind)
+	l.expectFault(faultOffsetsExpiring, false)
 }
 
 func TestFormerTopicIsNoLoss(t *testing.T) {

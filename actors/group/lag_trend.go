@@ -69,6 +69,9 @@ func (l *lagMonitor) describe(ctx actor.Context, m *message.DescribeLag) {
 			continue
 		}
 		l.describeProgress(g, now, reply)
+		if left, expires := l.offsetsLeft(g); expires {
+			reply.OffsetsLeft = max(left, time.Second)
+		}
 		topics := map[string]bool{}
 		for p := range l.positionsOf(g) {
 			topics[p.topic] = true

@@ -54,6 +54,7 @@ type DescribeLagReply struct {
 	KeepsUp        []string // the topics in which the latest commits have reached the recent records
 	// JoinsWithoutCommit counts the recent starts of consumers in a group that has no offsets.
 	JoinsWithoutCommit int
+	OffsetsLeft        time.Duration // until its offsets expire; 0 unless the group is idle
 }
 
 // PartitionProgress is what a group's coordinator has lately seen in one partition.

@@ -45,6 +45,8 @@ type NodeLagFacts struct {
 	// KeepsUp and JoinsWithoutCommit are as in message.DescribeLagReply.
 	KeepsUp            []string `json:"keeps_up,omitempty"`
 	JoinsWithoutCommit int      `json:"joins_without_commit,omitempty"`
+	// OffsetsLeftMs is the time until the offsets expire; 0 unless the group is idle.
+	OffsetsLeftMs int64 `json:"offsets_left_ms,omitempty"`
 	// AllVisible is set if the caller may describe all topics of the group. Otherwise Fetchers may lack its connections.
 	AllVisible bool `json:"all_visible,omitempty"`
 }

@@ -310,7 +310,8 @@ func (d *GroupDescription) deletedOffsets() map[TopicPartition]int64 {
 func (d *GroupDescription) facts(partitions []PartitionLag, nodes *nodeLagFacts) lagcause.Facts {
 	f := lagcause.Facts{Group: d.Name, Type: d.Type, State: d.State, Measured: nodes.nodes > 0, Consumed: nodes.coordinator.Consumed,
 		KeepsUp: nodes.coordinator.KeepsUp, JoinsWithoutCommit: nodes.coordinator.JoinsWithoutCommit,
-		CommitInterval: time.Duration(nodes.coordinator.CommitIntervalMs) * time.Millisecond}
+		CommitInterval: time.Duration(nodes.coordinator.CommitIntervalMs) * time.Millisecond,
+		OffsetsLeft:    time.Duration(nodes.coordinator.OffsetsLeftMs) * time.Millisecond}
 	index, subscribed := map[string]int{}, map[string]bool{}
 	for i, m := range d.Members {
 		f.Members, index[m.ID] = append(f.Members, nodes.member(m)), i

@@ -109,9 +109,17 @@ func listGroups(r *command.Run) error {
 	return cmp.Or(err, r.Show(rows, func(s *term.Sheet) {
 		s.Row("GROUP", "TYPE", "STATE", "COORDINATOR", "LAG", "NOT IN LAG")
 		for _, g := range rows {
-			s.Row(g.Name, g.Type, g.State, g.Coordinator, term.CountText(g.Lag), g.Summary())
+			s.Row(g.Name, g.Type, g.State, g.Coordinator, term.CountText(g.Lag), notInLag(g.Unread))
 		}
 	}))
+}
+
+// notInLag returns "", which is shown as unknown, unless a count is above 0 or all are known.
+func notInLag(u admin.Unread) string {
+	if u == (admin.Unread{}) {
+		return "0"
+	}
+	return u.Summary()
 }
 
 func lagText(g *admin.GroupDescription) string {

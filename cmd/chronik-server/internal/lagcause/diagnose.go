@@ -231,6 +231,9 @@ func (d *diagnosis) noMembers() *Finding {
 		return nil
 	}
 	f := found(NoMembers, "the group has no members, and has %s", unread(d.behind))
+	if d.OffsetsLeft > 0 {
+		f.Text += "; its offsets expire in about " + roughly(d.OffsetsLeft)
+	}
 	needsReset := func(p *Partition) bool { return d.lacksOffset(p) || (p.Overtaken && p.Offset < p.Next) }
 	if passed := where(d.behind, needsReset); len(passed) > 0 {
 		return f.advise("run %s before you start its consumers; with auto.offset.reset=latest they would skip these records",

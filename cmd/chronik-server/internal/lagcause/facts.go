@@ -20,6 +20,8 @@ type Facts struct {
 	KeepsUp []string
 	// JoinsWithoutCommit counts the recent starts of consumers in a group that has no offsets.
 	JoinsWithoutCommit int
+	// OffsetsLeft is the time until the offsets of an idle group expire, or 0 if it is unknown.
+	OffsetsLeft time.Duration
 	// Incomplete is set if Partitions may lack some partitions of the group's topics.
 	Incomplete bool
 	// Measured is false if the cluster has no facts beyond those of Kafka's API.

@@ -281,7 +281,8 @@ func TestExpiredCountOutlivesItsCoordinator(t *testing.T) {
 	first.Restart(t)
 	c.says("expired", "30 records of g expired")
 	c.alarms(coordinator(), "expired_records", 30, "records of topic g expired")
-	c.Prints("acknowledged up to 30 expired records of topic g\n", strings.Join(remedy.AcknowledgeExpired.With("g").Command, " "))
+	c.Prints("acknowledged up to 30 expired records of topic g\nif the group is stopped, it raises no further alerts until it runs again\n",
+		strings.Join(remedy.AcknowledgeExpired.With("g").Command, " "))
 	c.says("caught_up")
 	e2e.Eventually(t, time.Minute, "the end of the condition", func() error {
 		if out := c.Try("", "cluster doctor -o json").Stdout; strings.Contains(out, "expired unread") {

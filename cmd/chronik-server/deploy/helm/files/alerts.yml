@@ -104,6 +104,14 @@ groups:
         annotations:
           summary: "Retention will soon delete records of {{ $labels.topic }} that group {{ $labels.group }} has not read"
           description: Raise the topic's retention, and run chronik-server group why. If the group has stopped for good, delete it or run chronik-server group acknowledge.
+      - alert: ChronikOffsetsExpiring
+        expr: chronik_group_topic_expiring_offsets > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The offsets of group {{ $labels.group }} will soon expire, with unread records in {{ $labels.topic }}"
+          description: Its consumers would then start by auto.offset.reset. Start them now. If the group has stopped for good, delete it or run chronik-server group acknowledge.
       - alert: ChronikPartitionsUnassigned
         expr: chronik_group_topic_unassigned_partitions > 0
         for: 10m
