@@ -125,12 +125,12 @@ func acknowledgeExpired(c *Call, r *admincall.AcknowledgeRequest, reply respond[
 	})
 }
 
-// limitToLogStarts shortens ranges to the offsets that are already deleted, so that no later loss can be acknowledged.
-func limitToLogStarts(c *Call, im *cluster.Image, ranges []cluster.UnreadUpdate, done func(*extension.Error)) {
+// limitToLogStarts shortens updates to the offsets that are already deleted, so that no later loss can be acknowledged.
+func limitToLogStarts(c *Call, im *cluster.Image, updates []cluster.UnreadUpdate, done func(*extension.Error)) {
 	var failed *extension.Error
-	arrived := gather(len(ranges), func() { done(failed) })
-	for i := range ranges {
-		r := &ranges[i]
+	arrived := gather(len(updates), func() { done(failed) })
+	for i := range updates {
+		r := &updates[i]
 		if r.To <= 0 {
 			arrived()
 			continue

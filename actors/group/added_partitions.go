@@ -140,6 +140,11 @@ func (g *machine) noteTopic(name string) {
 	s.uncommitted[name] = u
 }
 
+func (s *offsetStore) beforeFirstCommit(topic string) bool {
+	_, noted := s.uncommitted[topic]
+	return noted
+}
+
 func (s *offsetStore) hasPosition(topic string, stored kafka.TopicID) bool {
 	for _, c := range s.table[topic] {
 		if c.Offset >= 0 && !otherTopic(c.TopicID, stored) {
@@ -234,8 +239,12 @@ func (s *offsetStore) dueTopics(l *limits, table offsetTable) (names []string) {
 }
 
 // withInitialOffsets returns table with the offsets of added partitions that are not stored yet. It does not change table.
-func (s *offsetStore) withInitialOffsets(l *limits, table offsetTable) offsetTable {
+// Those before the group's first commit are only for a consumer: a tool must not take them for offsets that outlast a restart.
+func (s *offsetStore) withInitialOffsets(l *limits, table offsetTable, forConsumer bool) offsetTable {
 	due := s.dueTopics(l, table)
+	if !forConsumer {
+		due = slices.DeleteFunc(due, s.beforeFirstCommit)
+	}
 	if len(due) == 0 {
 		return table
 	}
@@ -256,7 +265,7 @@ func (s *offsetStore) withInitialOffsets(l *limits, table offsetTable) offsetTab
 // offsets. It writes no partition that has an offset in an open transaction, since the newer record would override that.
 func (s *offsetStore) initialOffsetRecords(l *limits) (records []record) {
 	for _, topic := range s.dueTopics(l, s.table) {
-		if _, beforeFirstCommit := s.uncommitted[topic]; beforeFirstCommit {
+		if s.beforeFirstCommit(topic) {
 			continue
 		}
 		t := l.grown.find(topic)

@@ -41,6 +41,9 @@ func (r *rig) expectOffsets(want ...int64) {
 				got[p.Partition] = p.Offset
 			}
 		}
+		if req != named && r.m.offsets.beforeFirstCommit("t") { // tools see no offsets yet
+			want = slices.Repeat([]int64{-1}, len(want))
+		}
 		if !slices.Equal(got, want) {
 			r.t.Fatalf("offsets %v, want %v", got, want)
 		}

@@ -91,7 +91,7 @@ func (s *offsetStore) offsetsOf(req *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchR
 	out := kmsg.NewOffsetFetchResponseGroup()
 	out.Group = s.id
 	l := s.limits()
-	catalog, table := l.topics, s.withInitialOffsets(&l, s.placed(&l))
+	catalog, table := l.topics, s.withInitialOffsets(&l, s.placed(&l), req.Groups[0].Topics != nil)
 	if topics := req.Groups[0].Topics; topics != nil {
 		for _, t := range topics {
 			x := kmsg.NewOffsetFetchResponseGroupTopic()

@@ -64,7 +64,7 @@ var faultKinds = [...]struct {
 		"group %q: offset beyond the end in %s of topic %s; new records will be skipped"},
 	faultUnknown: {health.GroupLagUnknown, "chronik_group_topic_unknown_partitions", "partition",
 		"group %q: lag unknown; no answer from %s of topic %s"},
-	faultOffsetsExpiring: {health.GroupOffsetsExpiring, "chronik_group_topic_expiring_offsets", "partition",
+	faultOffsetsExpiring: {health.GroupOffsetsExpiring, "chronik_group_topic_offset_expiring_partitions", "partition",
 		"group %q: its offsets will soon expire, with unread records in %s of topic %s"},
 }
 
@@ -116,8 +116,9 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 			continue
 		}
 		count := im.ExpiredUnread.Get(g.id, t.StoredAs())
-		if w.unsubscribedFrom(p.topic, now) {
-			if count.Established {
+		// Members may read different topics and leave one by one, so the last ones do not speak for a stopped group.
+		if w.unsubscribedFrom(p.topic, now) && (w.hasMembers || !count.Established) {
+			if establish && count.Established {
 				l.queue(cluster.UnreadUpdate{Kind: cluster.UnreadUnsubscribed, Group: g.id, StoredAs: t.StoredAs()})
 			}
 			continue
@@ -157,7 +158,7 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 	return faults
 }
 
-// addUse adds up the time between measurements that find the group in use. It reports whether another establishedAfter is full.
+// addUse adds up the time between measurements that find the group in use. It returns true once per establishedAfter of use.
 func (g *lagGroup) addUse(reading bool, now time.Duration) bool {
 	if reading && g.wasReading {
 		g.usedFor += now - g.measuredAt

@@ -298,13 +298,17 @@ func (l lagTest) stopEstablished() {
 	l.Hand(l.monitor, packed)
 }
 
-func TestStoppedGroupLosesRecordsWithoutAnOffset(t *testing.T) {
-	l := newFaultTest(t, 2)
+// TestLastMemberReadsAnotherTopic: members may subscribe to different topics, and leave one by one.
+func TestLastMemberReadsAnotherTopic(t *testing.T) {
+	l := newFaultTest(t, 1)
 	l.stopEstablished()
-	l.probe(message.DescribeReplicaReply{HighWatermark: 10})
-	l.Passed += 48 * time.Hour
+	for _, running := range []bool{true, false} {
+		l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: membership{hasMembers: running, topics: []string{"other"}}})
+		l.probe(message.DescribeReplicaReply{HighWatermark: 10})
+		l.store(false)
+	}
 	l.probe(l.expiredTo(1010))
-	if got := l.store(false); got != 2000 {
+	if got := l.store(false); got != 1000 {
 		t.Errorf("%d records are counted", got)
 	}
 }
@@ -340,6 +344,7 @@ func TestFormerTopicIsNoLoss(t *testing.T) {
 		{hasMembers: true, joining: true}, // its first rebalance
 	} {
 		l.Hand(l.monitor, &membersChanged{Key: key, membership: m})
+		l.Passed += establishedAfter
 		l.probe(l.expiredTo(1010))
 		if got := l.store(false); got != 0 {
 			t.Fatalf("%+v: %d records are counted", m, got)

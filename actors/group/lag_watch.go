@@ -204,9 +204,6 @@ func (l *lagMonitor) prepareWatches(im *cluster.Image) {
 	now := l.node.Env.Clock.Monotonic()
 	var watched []lagKey
 	for key, g := range l.groups {
-		if g.watch == nil && l.hasStopped(im, g) {
-			g.watch = &lagWatch{shareLag: -1, active: now - watchFor}
-		}
 		if g.watch != nil {
 			watched = append(watched, key)
 		}
@@ -219,8 +216,8 @@ func (l *lagMonitor) prepareWatches(im *cluster.Image) {
 	for _, key := range watched {
 		g := l.groups[key]
 		if w := g.watch; !w.hasMembers {
-			// Only a watch finds a stopped group's partitions without an offset, and a share group's offsets.
-			needed := now-w.active <= watchFor || l.hasStopped(im, g)
+			// Only a watch gives a share group's offsets.
+			needed := now-w.active <= watchFor || (g.share && l.hasStopped(im, g))
 			if !needed || l.memberless == maxMemberless {
 				l.unwatch(g)
 				l.removeIfEmpty(key)
@@ -248,25 +245,6 @@ func (l *lagMonitor) unwatch(g *lagGroup) {
 	}
 }
 
-// expectedTopics returns the topics to which a group's members subscribe. If those are unknown, as after a change of the
-// coordinator, it returns those in which the group has stopped.
-func (l *lagMonitor) expectedTopics(im *cluster.Image, g *lagGroup) (topics []*cluster.Topic) {
-	for _, name := range g.watch.topics {
-		if t := im.Topics[name]; t != nil {
-			topics = append(topics, t)
-		}
-	}
-	if len(g.watch.topics) > 0 || g.watch.inUse(l.node.Env.Clock.Monotonic()) {
-		return topics
-	}
-	for _, c := range im.ExpiredUnread.Of(g.id) {
-		if t := im.Stored(c.StoredAs); t != nil && l.stoppedIn(g, c) {
-			topics = append(topics, t)
-		}
-	}
-	return topics
-}
-
 // findUncommitted updates the partitions that a group's members subscribe to, and in which it has no offset.
 func (l *lagMonitor) findUncommitted(im *cluster.Image, g *lagGroup, room *int) {
 	w := g.watch
@@ -274,9 +252,13 @@ func (l *lagMonitor) findUncommitted(im *cluster.Image, g *lagGroup, room *int) 
 	before := w.uncommitted
 	w.uncommitted = nil
 	committed := l.committedTargets(g)
-	for _, t := range l.expectedTopics(im, g) {
+	for _, name := range w.topics {
+		t := im.Topics[name]
+		if t == nil {
+			continue
+		}
 		for i := range int32(len(t.Partitions)) {
-			at := lagTarget{topicPartition{t.Name, i}, t.StoredAs()}
+			at := lagTarget{topicPartition{name, i}, t.StoredAs()}
 			expected := w.commits || w.unassigned(at.topicPartition)
 			if !expected || *room == 0 || committed.has(at) {
 				continue
@@ -358,10 +340,6 @@ func (l *lagMonitor) endMeasurement(g *lagGroup, now time.Duration) {
 	}
 	before := w.stalls
 	w.stalls = nil
-	if !w.hasMembers && now-w.active > watchFor { // it has stopped everywhere, and its memory is that of an idle group
-		w.consumed = nil
-		return
-	}
 	for p, offset := range l.positionsOf(g) {
 		_, moved := w.jumps[p]
 		if moved || offset < 0 || (p.known && offset == int64(p.end)) {

@@ -38,7 +38,7 @@ func (s *offsetStore) apply(f fact, at kafka.Offset) {
 		c.at = at
 		s.newest = max(s.newest, c.CommittedAt)
 		s.table.set(f.Topic, f.Partition, c)
-		if _, noted := s.uncommitted[f.Topic]; noted && c.Offset >= 0 {
+		if s.beforeFirstCommit(f.Topic) && c.Offset >= 0 {
 			delete(s.uncommitted, f.Topic)
 			s.initialized = 0 // its initial offsets can be stored now
 		}

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"cmp"
+
 	"chronik/actors/cluster"
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
@@ -50,7 +52,7 @@ func trackRecordsEnd(v *view) []command {
 // applyExpiry records the offsets that a cmdAdvanceLogStart deletes, if it comes from retention.
 func (s *state) applyExpiry(c command) {
 	if c.Now != 0 {
-		s.Expired = &expiredRange{From: c.From, To: min(c.Offset, s.recordsEnd()), Start: c.Offset, At: c.Now}
+		s.Expired = &expiredRange{From: c.From, To: s.limitToRecords(c.Offset), Start: c.Offset, At: c.Now}
 	}
 }
 
@@ -72,6 +74,14 @@ func (s *state) advanceRecordsEnd(h *batch.Header, raw []byte) {
 		end = p.Batches[n-1].End + 1
 	}
 	s.RecordsEnd = max(s.RecordsEnd, end)
+}
+
+// limitToRecords returns the smaller of offset and recordsEnd. It avoids the visit of all producers where it can.
+func (s *state) limitToRecords(offset kafka.Offset) kafka.Offset {
+	if offset < cmp.Or(s.RecordsEnd, s.NextOffset) {
+		return offset
+	}
+	return min(offset, s.recordsEnd())
 }
 
 // recordsEnd returns the offset from which a consumer can miss nothing. While RecordsEnd is unknown, it assumes that a
@@ -100,10 +110,7 @@ func describeRetention(v *view) (r lag.Retention) {
 	}
 	if retains(v) {
 		due, _ := v.readable(false)
-		r.ExpiringTo = int64(min(nearRetention(v), due))
-	}
-	if r.ExpiringTo > 0 { // recordsEnd visits all producers
-		r.ExpiringTo = min(r.ExpiringTo, int64(v.log.end.recordsEnd()))
+		r.ExpiringTo = int64(v.log.end.limitToRecords(min(nearRetention(v), due)))
 	}
 	return r
 }

@@ -54,8 +54,8 @@ type state struct {
 	Delay *delayState `json:"Delay,omitempty"`
 	// Expired is nil until the first expiry at feature level 8.
 	Expired *expiredRange `json:"Expired,omitempty"`
-	// RecordsEnd is the offset after the last record that is not a marker, or in an aborted or open transaction. It is 0, and
-	// unknown, until a cmdTrackRecordsEnd.
+	// RecordsEnd is the offset after the last non-transactional or committed record. It is 0 (unknown) until a
+	// cmdTrackRecordsEnd, which takes all earlier offsets for such records.
 	RecordsEnd kafka.Offset `json:"RecordsEnd,omitempty"`
 
 	// encoder passes from one flushed state to the next; nil while there are few producers.

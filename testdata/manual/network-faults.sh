@@ -22,7 +22,7 @@ says() {
 overview() { curl -fsS "127.0.0.1:$1/api/v1/overview"; }
 
 # The host's listener does not work inside a container, and the error says why.
-says 1 'node [23] advertises localhost:909[34]' inside 2 chronik-server topic produce chronik-2 --key-separator : --timeout 5s < <(seq -f %g:v 100)
+says 1 'node [23] is down, or its advertised address localhost:909[34]' inside 2 chronik-server topic produce chronik-2 --key-separator : --timeout 5s < <(seq -f %g:v 100)
 
 overview 13092 # the consoles' clients now know all nodes
 overview 13093

@@ -114,7 +114,7 @@ var catalog = []section{
 		{"chronik_group_topic_behind_log_start_records", Gauge, "group, topic", "Offsets from the committed one onward that retention has deleted, also for unused groups."},
 		{"chronik_group_topic_expired_records", Gauge, "group, topic", "Offsets that retention deleted unread."},
 		{"chronik_group_topic_expiring_records", Gauge, "group, topic", "Unread offsets that retention deletes soon."},
-		{"chronik_group_topic_expiring_offsets", Gauge, "group, topic", "Partitions with unread records whose offsets expire soon."},
+		{"chronik_group_topic_offset_expiring_partitions", Gauge, "group, topic", "Partitions with unread records whose offsets expire soon."},
 		{"chronik_group_topic_unassigned_partitions", Gauge, "group, topic", "Partitions with unread records and no consumer."},
 		{"chronik_group_topic_uncommitted_partitions", Gauge, "group, topic", "Partitions with new records and no offset."},
 		{"chronik_group_topic_beyond_end_partitions", Gauge, "group, topic", "Partitions whose offset is beyond the end."},

@@ -161,9 +161,11 @@ func (svc *OffsetService) Backlogs(ctx context.Context, groups []Group) ([]Group
 func (svc *OffsetService) fillBacklogs(ctx context.Context, offsets groupOffsets, rows map[string]*GroupBacklog, topic string) (err error) {
 	logs := svc.logsOf(ctx, offsets)
 	deleted, anyDeleted := map[string]map[TopicPartition]int64{}, map[TopicPartition]int64{}
+	incomplete := map[string]bool{}
 	for name, own := range offsets {
 		total, unavailable := logs.totalLag(own)
 		err = cmp.Or(err, unavailable)
+		incomplete[name] = unavailable != nil
 		rows[name].Lag, rows[name].Uncommitted = total, logs.uncommitted(own)
 		if len(own) == 0 && rows[name].State != "Empty" { // its topics are unknown here
 			rows[name].Uncommitted = lag.Unknown
@@ -189,7 +191,7 @@ func (svc *OffsetService) fillBacklogs(ctx context.Context, offsets groupOffsets
 			total = byTopic[topic]
 		}
 		rows[name].Expired = total
-		if _, unavailable := logs.totalLag(offsets[name]); unavailable != nil {
+		if incomplete[name] {
 			rows[name].markUnavailable()
 		}
 	}

@@ -18,7 +18,7 @@ import (
 // Cause names a finding.
 type Cause string
 
-// Causes of lag. Diagnose returns one of them, but omits CaughtUp if there is a loss.
+// Causes of lag. Diagnose returns one of them first. NoOffset may follow it, and CaughtUp is omitted if there is a loss.
 const (
 	CaughtUp        Cause = "caught_up"
 	KeepingUp       Cause = "keeping_up"
@@ -204,7 +204,8 @@ func (d *diagnosis) caughtUp() *Finding {
 	case d.Incomplete:
 		return found(Unknown, "unknown: the partitions of the group's topics cannot be listed").advise("ask again")
 	case len(d.Partitions) == 0:
-		return found(Unknown, "unknown: the group has no offsets or subscriptions in topics that you may describe")
+		return found(Unknown, "unknown: the group has no offsets or subscriptions in topics that you may describe").
+			advise("if its consumers stopped before their first commit, auto.offset.reset=latest makes them skip what has arrived since")
 	}
 	return found(CaughtUp, "the group has nothing left to read")
 }
@@ -261,7 +262,10 @@ func (d *diagnosis) resetToStart(partitions []*Partition) remedy.Advice {
 		}
 	}
 	if slices.ContainsFunc(partitions, func(p *Partition) bool { return p.Expiring > 0 }) {
-		return remedy.Advise("%s (first raise the topic's retention, or it may pass the group again)", all)
+		return remedy.Advise("%s (first raise the topic's retention, or it may delete them before the group reads them)", all)
+	}
+	if slices.ContainsFunc(partitions, d.lacksOffset) {
+		return remedy.Advise("%s (this includes any records from before the group began)", all)
 	}
 	return all
 }

@@ -53,7 +53,7 @@ func TestDiagnose(t *testing.T) {
 		"a slow partition beside a busy one": {func(f *Facts, p *Partition) {
 			f.Consumed["t"], p.Produced = 10_001, 2
 			f.Partitions = append(f.Partitions, Partition{Topic: "t", Index: 1, End: 5000, Unread: 5000, Owners: []int{0}, Produced: 10_000})
-		}, "{slow "},
+		}, "too slow in t-0,"},
 		"old timestamps":   {func(f *Facts, p *Partition) { f.Consumed["t"], p.Produced = 200, 200 }, "{keeping_up "},
 		"restarts, no lag": {func(f *Facts, p *Partition) { p.Unread, f.JoinsWithoutCommit = 0, 3 }, "{caught_up "},
 		"stopped before a commit": {func(f *Facts, p *Partition) { f.Members, p.Owners, p.Offset = nil, nil, -1 },

@@ -18,6 +18,7 @@ type flow struct {
 	partitions         []*Partition
 	worst              *Partition
 	lag                int64
+	late               int // partitions
 	produced, consumed float64
 }
 
@@ -29,7 +30,7 @@ func (d *diagnosis) late(p *Partition) bool {
 }
 
 // flow returns the flow of the topic with the most lag among some partitions, or nil if a rate is unknown.
-func (d *diagnosis) flow(behind []*Partition) *flow {
+func (d *diagnosis) flow(candidates []*Partition) *flow {
 	lags := map[string]int64{}
 	var f *flow
 	for _, p := range d.behind {
@@ -37,7 +38,7 @@ func (d *diagnosis) flow(behind []*Partition) *flow {
 			lags[p.Topic] += p.Unread
 		}
 	}
-	for _, p := range behind {
+	for _, p := range candidates {
 		if p.Offset >= 0 && (f == nil || lags[p.Topic] > f.lag) {
 			f = &flow{topic: p.Topic, worst: p, lag: lags[p.Topic], consumed: d.Consumed[p.Topic]}
 		}
@@ -51,6 +52,9 @@ func (d *diagnosis) flow(behind []*Partition) *flow {
 			return nil
 		}
 		f.produced += p.Produced
+		if p.Unread > 0 && d.late(p) {
+			f.late++
+		}
 	}
 	return f
 }
@@ -85,11 +89,17 @@ func (d *diagnosis) pace() *Finding {
 	case len(idle) > 0:
 		return found(IdleMembers, "the group has more members than partitions, so %d of %d have none: it %s", len(idle), len(d.Members), rates).
 			advise("add partitions, or speed up the consumers; more members do not help")
+	case f.uneven():
+		return found(Slow, "the group is too slow in %s, which has %s: it %s", f.worst, unread([]*Partition{f.worst}), rates).
+			advise("see whether that partition's consumer or its records are slower than the others")
 	case !slices.ContainsFunc(d.Members, func(m Member) bool { return m.Assigned > 1 }):
 		return found(Slow, "the group is too slow: it %s", rates).advise("speed up the consumers, or add partitions and members")
 	}
 	return found(Slow, "the group is too slow: it %s", rates).advise("add members, or speed up the consumers")
 }
+
+// uneven reports whether the topic has several partitions, and only one of them is late.
+func (f *flow) uneven() bool { return len(f.partitions) > 1 && f.late == 1 }
 
 // hot reports whether one partition has most of the lag, and three times the traffic of an average other one.
 func (f *flow) hot() bool {

@@ -116,7 +116,7 @@ var lagCases = []struct {
 			e2e.AwaitSeries(c, n, `chronik_group_topic_behind_log_start_records\{group="abandoned",topic="abandoned"\} 20$`)
 			c.says("expired", "20 records of abandoned expired")
 			c.isQuiet(n, c.name)
-			c.Prints("acknowledged up to 20 expired records of topic abandoned\n", "group acknowledge abandoned")
+			c.Prints("acknowledged up to 20 expired records of topic abandoned\n"+alertsOff, "group acknowledge abandoned")
 			c.says("caught_up")
 		}
 	}},
@@ -281,8 +281,7 @@ func TestExpiredCountOutlivesItsCoordinator(t *testing.T) {
 	first.Restart(t)
 	c.says("expired", "30 records of g expired")
 	c.alarms(coordinator(), "expired_records", 30, "records of topic g expired")
-	c.Prints("acknowledged up to 30 expired records of topic g\nif the group is stopped, it raises no further alerts until it runs again\n",
-		strings.Join(remedy.AcknowledgeExpired.With("g").Command, " "))
+	c.Prints("acknowledged up to 30 expired records of topic g\n"+alertsOff, strings.Join(remedy.AcknowledgeExpired.With("g").Command, " "))
 	c.says("caught_up")
 	e2e.Eventually(t, time.Minute, "the end of the condition", func() error {
 		if out := c.Try("", "cluster doctor -o json").Stdout; strings.Contains(out, "expired unread") {

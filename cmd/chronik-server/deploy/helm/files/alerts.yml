@@ -105,7 +105,7 @@ groups:
           summary: "Retention will soon delete records of {{ $labels.topic }} that group {{ $labels.group }} has not read"
           description: Raise the topic's retention, and run chronik-server group why. If the group has stopped for good, delete it or run chronik-server group acknowledge.
       - alert: ChronikOffsetsExpiring
-        expr: chronik_group_topic_expiring_offsets > 0
+        expr: chronik_group_topic_offset_expiring_partitions > 0
         for: 2m
         labels:
           severity: warning
