@@ -25,7 +25,8 @@ type UnreadCount struct {
 	StoredAs kafka.TopicID   `json:"StoredAs"`
 	Records  int64           `json:"Records,omitempty"` // since the last acknowledgement
 	At       kafka.Timestamp `json:"At"`                // of the last loss
-	// CountedTo has, by partition, the offset below which nothing is counted again.
+	// CountedTo has, by partition, the offset below which nothing is counted again. In a partition without an offset, it is
+	// the first one that the group should read.
 	CountedTo map[int32]int64 `json:"CountedTo,omitempty"`
 	// Established is set once the group has read the topic for so long that its stop is worth an alarm.
 	Established    bool            `json:"Established,omitempty"`
@@ -73,6 +74,7 @@ const (
 	UnreadAcknowledged UnreadKind = "acknowledged"  // resets the count; offsets below To are never counted
 	UnreadEstablished  UnreadKind = "established"   // sets UnreadCount.Established
 	UnreadUnsubscribed UnreadKind = "unsubscribed"  // clears it
+	UnreadPosition     UnreadKind = "position"      // the group has no offset in the partition, and is to read it from To
 	UnreadGroupDeleted UnreadKind = "group-deleted" // removes the group's counts in all topics
 )
 
@@ -132,18 +134,19 @@ func (all ExpiredUnread) With(change UnreadChange) ExpiredUnread {
 			next, copied = slices.Insert(next, i, UnreadCount{Group: r.Group, StoredAs: r.StoredAs, At: change.At}), nil
 		}
 		c := &next[i]
-		counted := c.CountedTo[r.Partition]
+		counted, stored := c.CountedTo[r.Partition]
 		switch r.Kind {
 		case UnreadAcknowledged:
 			c.Records, c.AcknowledgedAt = 0, change.At
 		case UnreadEstablished, UnreadUnsubscribed:
 			c.Established = r.Kind == UnreadEstablished
+		case UnreadPosition, UnreadGroupDeleted:
 		case UnreadLost:
 			if added := r.To - max(r.From, counted); added > 0 {
 				c.Records, c.At = c.Shown(change.At)+added, change.At
 			}
 		}
-		if r.To <= counted {
+		if first := r.Kind == UnreadPosition && !stored; r.To <= counted && !first {
 			continue
 		}
 		if copied != c {

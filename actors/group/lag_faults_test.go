@@ -223,6 +223,19 @@ func TestLateCommitsDoNotKeepUp(t *testing.T) {
 	}
 }
 
+func TestRateOfALatePartition(t *testing.T) {
+	l := newFaultTest(t, 1)
+	for i := range int64(8) {
+		l.commit("a", "g", 1, 15*i)
+		l.probe(message.DescribeReplicaReply{HighWatermark: kafka.Offset(150 * (i + 1))})
+	}
+	var reply message.DescribeLagReply
+	l.monitor.describeProgress(l.monitor.groups[lagKey{"a", "g"}], l.Node.Env.Clock.Monotonic(), &reply)
+	if p := reply.Partitions[0]; p.Consumed != 1 || p.Produced != 10 {
+		t.Errorf("%+v", p)
+	}
+}
+
 func TestPartitionWithoutOffset(t *testing.T) {
 	l := newFaultTest(t, 2)
 	l.commit("a", "g", 1, 10)
@@ -293,6 +306,8 @@ func (l lagTest) stopEstablished() {
 	l.Passed += establishedAfter
 	l.probe(message.DescribeReplicaReply{HighWatermark: 10})
 	l.store(false)
+	l.probe(message.DescribeReplicaReply{HighWatermark: 10})
+	l.store(false)
 	packed := l.stop(10)
 	l.Hand(l.monitor, &offsetsGone{Key: packed.Key})
 	l.Hand(l.monitor, packed)
@@ -310,6 +325,22 @@ func TestLastMemberReadsAnotherTopic(t *testing.T) {
 	l.probe(l.expiredTo(1010))
 	if got := l.store(false); got != 1000 {
 		t.Errorf("%d records are counted", got)
+	}
+}
+
+func TestStoppedGroupLosesRecordsWithoutAnOffset(t *testing.T) {
+	for subscribed, want := range map[bool]int64{true: 2000, false: 1000} {
+		l := newFaultTest(t, 2)
+		if !subscribed { // it assigns itself the first partition
+			l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: membership{hasMembers: true}})
+		}
+		l.stopEstablished()
+		l.Passed += 48 * time.Hour
+		l.probe(message.DescribeReplicaReply{HighWatermark: 1010})
+		l.probe(l.expiredTo(1010))
+		if got := l.store(false); got != want {
+			t.Errorf("subscribed: %t; %d records are counted, want %d", subscribed, got, want)
+		}
 	}
 }
 

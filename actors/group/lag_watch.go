@@ -46,8 +46,9 @@ type lagWatch struct {
 	// have read, or -1 until the partition is measured.
 	uncommitted map[*lagPartition]int64
 
-	consumed map[string]*consumption // by topic
-	shareLag int64                   // as a share group last reported it; -1 if unknown
+	consumed map[string]*consumption        // by topic
+	late     map[*lagPartition]*consumption // from a late commit until the partition keeps up
+	shareLag int64                          // as a share group last reported it; -1 if unknown
 }
 
 // offsetMove is a commit in one partition. from is lag.Unknown for the first.
@@ -63,7 +64,7 @@ type jump struct {
 	at       time.Duration
 }
 
-// consumption counts the offsets that a group has passed in a topic.
+// consumption counts the offsets that a group has passed in a topic or partition.
 type consumption struct {
 	total int64
 	at    time.Duration // of the last commit
@@ -151,7 +152,7 @@ func (w *lagWatch) noteMemberlessCommit(moves []offsetMove, now time.Duration) (
 	last := w.lastMemberless
 	w.lastMemberless = now
 	if last == 0 || now-last > watchFor {
-		w.consumed, w.commitInterval = nil, 0
+		w.consumed, w.late, w.commitInterval = nil, nil, 0
 		return false
 	}
 	w.inUseUntil = now + watchFor
@@ -183,6 +184,28 @@ func (w *lagWatch) addConsumed(m offsetMove, now time.Duration) {
 		c = &consumption{}
 		w.consumed[m.partition.topic] = c
 	}
+	c.add(m, now)
+	if w.late[m.partition] == nil && m.partition.history.age(kafka.Offset(m.to), now) > lag.Recent {
+		if w.late == nil {
+			w.late = map[*lagPartition]*consumption{}
+		}
+		w.late[m.partition] = &consumption{}
+	}
+	if own := w.late[m.partition]; own != nil {
+		own.add(m, now)
+	}
+}
+
+// sample updates the rate at the end of a measurement.
+func (c *consumption) sample(now time.Duration) {
+	if now-c.at < rateWindow/2 {
+		c.meter.add(c.total, c.at) // from commit to commit, so that a long commit interval does not distort the rate
+	} else {
+		c.meter.add(c.total, now)
+	}
+}
+
+func (c *consumption) add(m offsetMove, now time.Duration) {
 	c.total += max(m.to-int64(m.partition.position(m.from)), 0)
 	c.at = now
 	switch h := m.partition.history; {
@@ -204,6 +227,9 @@ func (l *lagMonitor) prepareWatches(im *cluster.Image) {
 	now := l.node.Env.Clock.Monotonic()
 	var watched []lagKey
 	for key, g := range l.groups {
+		if g.watch == nil && l.stoppedWithoutOffset(im, g) {
+			g.watch = &lagWatch{shareLag: -1, active: now - watchFor}
+		}
 		if g.watch != nil {
 			watched = append(watched, key)
 		}
@@ -216,8 +242,8 @@ func (l *lagMonitor) prepareWatches(im *cluster.Image) {
 	for _, key := range watched {
 		g := l.groups[key]
 		if w := g.watch; !w.hasMembers {
-			// Only a watch gives a share group's offsets.
-			needed := now-w.active <= watchFor || (g.share && l.hasStopped(im, g))
+			// Only a watch gives a share group's offsets, and the positions in partitions without one.
+			needed := now-w.active <= watchFor || (g.share && l.hasStopped(im, g)) || l.stoppedWithoutOffset(im, g)
 			if !needed || l.memberless == maxMemberless {
 				l.unwatch(g)
 				l.removeIfEmpty(key)
@@ -242,41 +268,6 @@ func (l *lagMonitor) unwatch(g *lagGroup) {
 	g.watch, g.wasReading = nil, false
 	if g.share {
 		l.releaseAll(g)
-	}
-}
-
-// findUncommitted updates the partitions that a group's members subscribe to, and in which it has no offset.
-func (l *lagMonitor) findUncommitted(im *cluster.Image, g *lagGroup, room *int) {
-	w := g.watch
-	w.commits = w.commits || len(g.offsets) > 0 || g.packed != ""
-	before := w.uncommitted
-	w.uncommitted = nil
-	committed := l.committedTargets(g)
-	for _, name := range w.topics {
-		t := im.Topics[name]
-		if t == nil {
-			continue
-		}
-		for i := range int32(len(t.Partitions)) {
-			at := lagTarget{topicPartition{name, i}, t.StoredAs()}
-			expected := w.commits || w.unassigned(at.topicPartition)
-			if !expected || *room == 0 || committed.has(at) {
-				continue
-			}
-			if w.uncommitted == nil {
-				w.uncommitted = map[*lagPartition]int64{}
-			}
-			p := l.partition(at)
-			p.groups++
-			*room--
-			w.uncommitted[p] = -1
-			if first, ok := before[p]; ok {
-				w.uncommitted[p] = first
-			}
-		}
-	}
-	for p := range before {
-		l.release(p)
 	}
 }
 
@@ -355,11 +346,11 @@ func (l *lagMonitor) endMeasurement(g *lagGroup, now time.Duration) {
 		w.stalls[p] = s
 	}
 	for _, c := range w.consumed {
-		if now-c.at < rateWindow/2 {
-			c.meter.add(c.total, c.at) // from commit to commit, so that a long commit interval does not distort the rate
-		} else {
-			c.meter.add(c.total, now)
-		}
+		c.sample(now)
+	}
+	maps.DeleteFunc(w.late, func(p *lagPartition, c *consumption) bool { return p.deleted || p.groups == 0 || c.keepsUp(now) })
+	for _, c := range w.late {
+		c.sample(now)
 	}
 }
 
@@ -402,6 +393,9 @@ func (l *lagMonitor) describeProgress(g *lagGroup, now time.Duration, reply *mes
 		}
 		if p.known {
 			x.Produced = p.produced.rate()
+		}
+		if c := w.late[p]; c != nil {
+			x.Consumed = max(c.meter.rate(), 0)
 		}
 		all = append(all, x)
 	}

@@ -69,6 +69,8 @@ type PartitionProgress struct {
 	Joins     int   `json:"joins,omitempty"`
 	// Produced is in offsets per second; -1 if unknown.
 	Produced float64 `json:"produced"`
+	// Consumed is in offsets per second. It is 0 (unknown) unless the group's commits in the partition are late.
+	Consumed float64 `json:"consumed,omitempty"`
 }
 
 // ExpiredAcknowledged tells the lag monitor that counts of expired records have been reset.

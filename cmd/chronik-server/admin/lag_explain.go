@@ -345,7 +345,10 @@ func (d *GroupDescription) facts(partitions []PartitionLag, nodes *nodeLagFacts)
 			p.Unread = 0
 		}
 		if seen, ok := progress[x.TopicPartition]; ok {
-			p.Produced = seen.Produced
+			p.Produced, p.Consumed = seen.Produced, seen.Consumed
+			if x.Offset < 0 {
+				p.Expiring = log.Retention.Expiring(seen.Offset, x.StartOffset)
+			}
 			if seen.Offset == x.Offset || x.Offset < 0 {
 				p.Stalled, p.Joins = time.Duration(seen.StalledMs)*time.Millisecond, seen.Joins
 			}

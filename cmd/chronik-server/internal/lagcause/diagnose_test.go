@@ -51,9 +51,17 @@ func TestDiagnose(t *testing.T) {
 			f.Partitions = append(f.Partitions, Partition{Topic: "busy", End: 25_000, Unread: 25_000, Owners: []int{0}, Produced: 10_000})
 		}, "too slow: it reads 1 records/s of t,"},
 		"a slow partition beside a busy one": {func(f *Facts, p *Partition) {
-			f.Consumed["t"], p.Produced = 10_001, 2
+			f.Consumed["t"], p.Consumed, p.Produced = 10_001, 1, 2
 			f.Partitions = append(f.Partitions, Partition{Topic: "t", Index: 1, End: 5000, Unread: 5000, Owners: []int{0}, Produced: 10_000})
-		}, "too slow in t-0,"},
+		}, "too slow in some partitions: it reads 1 records/s of t-0, and producers write 2"},
+		"a slow member beside one that catches up": {func(f *Facts, p *Partition) {
+			f.Consumed["t"], p.Consumed, p.Produced, f.Members = 21, 1, 2, []Member{{Assigned: 1}, {Assigned: 1}}
+			f.Partitions = append(f.Partitions, Partition{Topic: "t", Index: 1, End: 5000, Unread: 5000, Age: time.Hour, Owners: []int{1}, Consumed: 20})
+		}, "too slow in some partitions: it reads 1 records/s of t-0"},
+		"a member that takes turns": {func(f *Facts, p *Partition) {
+			f.Consumed["t"], p.Consumed, p.Produced = 21, 1, 2
+			f.Partitions = append(f.Partitions, Partition{Topic: "t", Index: 1, End: 5000, Unread: 5000, Age: time.Hour, Owners: []int{0}, Consumed: 20})
+		}, "{catching_up "},
 		"old timestamps":   {func(f *Facts, p *Partition) { f.Consumed["t"], p.Produced = 200, 200 }, "{keeping_up "},
 		"restarts, no lag": {func(f *Facts, p *Partition) { p.Unread, f.JoinsWithoutCommit = 0, 3 }, "{caught_up "},
 		"stopped before a commit": {func(f *Facts, p *Partition) { f.Members, p.Owners, p.Offset = nil, nil, -1 },

@@ -62,6 +62,7 @@ type Partition struct {
 	Stalled     time.Duration
 	Joins       int
 	Produced    float64 // offsets per second; negative if unknown
+	Consumed    float64 // offsets per second; 0 if unknown
 	Transaction *Transaction
 }
 

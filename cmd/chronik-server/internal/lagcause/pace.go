@@ -18,7 +18,6 @@ type flow struct {
 	partitions         []*Partition
 	worst              *Partition
 	lag                int64
-	late               int // partitions
 	produced, consumed float64
 }
 
@@ -52,9 +51,6 @@ func (d *diagnosis) flow(candidates []*Partition) *flow {
 			return nil
 		}
 		f.produced += p.Produced
-		if p.Unread > 0 && d.late(p) {
-			f.late++
-		}
 	}
 	return f
 }
@@ -71,15 +67,19 @@ func (d *diagnosis) pace() *Finding {
 		return nil
 	}
 	rates := fmt.Sprintf("reads %s records/s of %s, and producers write %s", rate(f.consumed), f.topic, rate(f.produced))
+	part := d.fallingBehind(f)
 	switch {
 	case keepsUp && slices.ContainsFunc(d.behind, func(p *Partition) bool { return p.Offset < 0 }):
 		return nil
 	case keepsUp:
 		return found(KeepingUp, "the group keeps up: it %s", rates)
+	case part != nil: // the topic's totals would hide it
+		rates = fmt.Sprintf("reads %s records/s of %s, and producers write %s%s", rate(part.consumed), names(part.partitions), rate(part.produced), part.outlook())
 	case f.consumed > f.produced*(1+margin):
 		return found(CatchingUp, "the group %s; it catches up in about %s", rates, roughly(seconds(float64(f.lag)/(f.consumed-f.produced))))
+	default:
+		rates += f.outlook()
 	}
-	rates += f.outlook()
 	idle := slices.DeleteFunc(slices.Clone(d.Members), func(m Member) bool { return m.Assigned > 0 })
 	switch {
 	case d.Type == "share": // its members share partitions
@@ -89,17 +89,38 @@ func (d *diagnosis) pace() *Finding {
 	case len(idle) > 0:
 		return found(IdleMembers, "the group has more members than partitions, so %d of %d have none: it %s", len(idle), len(d.Members), rates).
 			advise("add partitions, or speed up the consumers; more members do not help")
-	case f.uneven():
-		return found(Slow, "the group is too slow in %s, which has %s: it %s", f.worst, unread([]*Partition{f.worst}), rates).
-			advise("see whether that partition's consumer or its records are slower than the others")
+	case part != nil && f.consumed >= f.produced*(1-margin):
+		return found(Slow, "the group is too slow in some partitions: it %s", rates).
+			advise("see whether their consumer or their records are slower than the others")
 	case !slices.ContainsFunc(d.Members, func(m Member) bool { return m.Assigned > 1 }):
 		return found(Slow, "the group is too slow: it %s", rates).advise("speed up the consumers, or add partitions and members")
 	}
 	return found(Slow, "the group is too slow: it %s", rates).advise("add members, or speed up the consumers")
 }
 
-// uneven reports whether the topic has several partitions, and only one of them is late.
-func (f *flow) uneven() bool { return len(f.partitions) > 1 && f.late == 1 }
+// fallingBehind returns the flow of the late partitions of a member that reads them more slowly than they are written, or nil.
+// It adds up a member's partitions, since a consumer with a backlog takes turns among them.
+func (d *diagnosis) fallingBehind(topic *flow) *flow {
+	late := where(d.behind, func(p *Partition) bool { return p.Topic == topic.topic && p.Offset >= 0 && d.late(p) })
+	var members [][]int
+	for _, worst := range late {
+		if slices.ContainsFunc(members, func(owners []int) bool { return slices.Equal(owners, worst.Owners) }) {
+			continue
+		}
+		members = append(members, worst.Owners)
+		f := &flow{topic: topic.topic, worst: worst, partitions: where(late, func(p *Partition) bool { return slices.Equal(p.Owners, worst.Owners) })}
+		known := true
+		for _, p := range f.partitions {
+			f.produced += p.Produced
+			f.consumed += p.Consumed
+			known = known && p.Consumed > 0
+		}
+		if known && f.consumed < f.produced*(1-margin) && len(f.partitions) < len(topic.partitions) {
+			return f
+		}
+	}
+	return nil
+}
 
 // hot reports whether one partition has most of the lag, and three times the traffic of an average other one.
 func (f *flow) hot() bool {

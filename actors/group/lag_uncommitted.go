@@ -1,0 +1,94 @@
+package group
+
+import (
+	"iter"
+
+	"chronik/actors/cluster"
+)
+
+// Some clients commit in a partition only after its first record. Until then, the monitor takes the end that the partition had
+// when it first saw the subscription for the group's position. For an established group it stores that position in
+// cluster.UnreadCount.CountedTo, where it outlasts the members and the coordinator.
+
+// findUncommitted updates the partitions that a group is expected to read, and in which it has no offset.
+func (l *lagMonitor) findUncommitted(im *cluster.Image, g *lagGroup, room *int) {
+	w := g.watch
+	w.commits = w.commits || len(g.offsets) > 0 || g.packed != ""
+	before := w.uncommitted
+	w.uncommitted = nil
+	committed := l.committedTargets(g)
+	add := func(at lagTarget, first int64) {
+		if _, added := w.uncommitted[l.partitions[at]]; added || *room == 0 || committed.has(at) {
+			return
+		}
+		if w.uncommitted == nil {
+			w.uncommitted = map[*lagPartition]int64{}
+		}
+		p := l.partition(at)
+		p.groups++
+		*room--
+		if known, ok := before[p]; ok {
+			first = known
+		}
+		w.uncommitted[p] = first
+	}
+	for at, first := range storedPositions(im, g.id) {
+		add(at, first)
+	}
+	for _, name := range w.topics {
+		t := im.Topics[name]
+		if t == nil {
+			continue
+		}
+		for i := range int32(len(t.Partitions)) {
+			if at := (lagTarget{topicPartition{name, i}, t.StoredAs()}); w.commits || w.unassigned(at.topicPartition) {
+				add(at, -1)
+			}
+		}
+	}
+	for p := range before {
+		l.release(p)
+	}
+}
+
+// storedPositions yields CountedTo for the topics in which a group is established, in order.
+func storedPositions(im *cluster.Image, group string) iter.Seq2[lagTarget, int64] {
+	return func(yield func(lagTarget, int64) bool) {
+		for _, c := range im.ExpiredUnread.Of(group) {
+			t := im.Stored(c.StoredAs)
+			if t == nil || !c.Established || len(c.CountedTo) == 0 {
+				continue
+			}
+			for i := range int32(len(t.Partitions)) {
+				if first, ok := c.CountedTo[i]; ok && !yield(lagTarget{topicPartition{t.Name, i}, c.StoredAs}, first) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// stoppedWithoutOffset reports whether a stopped group has a stored position in a partition without an offset.
+func (l *lagMonitor) stoppedWithoutOffset(im *cluster.Image, g *lagGroup) bool {
+	if g.share || !l.hasStopped(im, g) {
+		return false
+	}
+	var committed targetSet
+	for at := range storedPositions(im, g.id) {
+		if committed == nil {
+			committed = l.committedTargets(g)
+		}
+		if !committed.has(at) {
+			return true
+		}
+	}
+	return false
+}
+
+// storePosition queues the position of an established group in a partition without an offset, unless one is stored.
+func (l *lagMonitor) storePosition(w *lagWatch, count cluster.UnreadCount, p *lagPartition) {
+	first, uncommitted := w.uncommitted[p]
+	if _, stored := count.CountedTo[p.partition]; uncommitted && first >= 0 && count.Established && !stored {
+		l.queue(cluster.UnreadUpdate{Kind: cluster.UnreadPosition, Group: count.Group, StoredAs: count.StoredAs, Partition: p.partition, To: first})
+	}
+}
