@@ -297,7 +297,7 @@ func (d *diagnosis) unassigned() *Finding {
 	}
 	if subscribed := where(ownerless, func(p *Partition) bool { return p.Subscribed }); len(subscribed) > 0 {
 		f := found(Unassigned, "no member is assigned to %s (%s)", names(subscribed), unread(subscribed))
-		unstarted := d.all(func(p *Partition) bool { return p.Subscribed && len(p.Owners) == 0 && p.Offset < 0 })
+		unstarted := d.all(func(p *Partition) bool { return p.Subscribed && p.Offset < 0 })
 		if len(unstarted) > 0 {
 			return f.advise("stop the consumers, run %s, and start them; after a restart alone, auto.offset.reset=latest would skip the records",
 				d.resetToStart(unstarted))

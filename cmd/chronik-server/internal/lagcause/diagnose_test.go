@@ -58,6 +58,14 @@ func TestDiagnose(t *testing.T) {
 			f.Consumed["t"], p.Consumed, p.Produced, f.Members = 21, 1, 2, []Member{{Assigned: 1}, {Assigned: 1}}
 			f.Partitions = append(f.Partitions, Partition{Topic: "t", Index: 1, End: 5000, Unread: 5000, Age: time.Hour, Owners: []int{1}, Consumed: 20})
 		}, "too slow in some partitions: it reads 1 records/s of t-0"},
+		"a slow topic beside one that catches up": {func(f *Facts, p *Partition) {
+			f.Consumed["t"], f.Consumed["u"], p.Produced = 1, 20, 2
+			f.Partitions = append(f.Partitions, Partition{Topic: "u", End: 5000, Unread: 5000, Age: time.Hour, Owners: []int{0}})
+		}, "too slow: it reads 1 records/s of t,"},
+		"growth before a commit": {func(f *Facts, p *Partition) {
+			p.Offset, p.Subscribed = -1, true
+			f.Partitions = append(f.Partitions, Partition{Topic: "t", Index: 1, Offset: -1, End: 10, Unread: 10, Subscribed: true})
+		}, "--topic t:0,1 --to-start"},
 		"a member that takes turns": {func(f *Facts, p *Partition) {
 			f.Consumed["t"], p.Consumed, p.Produced = 21, 1, 2
 			f.Partitions = append(f.Partitions, Partition{Topic: "t", Index: 1, End: 5000, Unread: 5000, Age: time.Hour, Owners: []int{0}, Consumed: 20})

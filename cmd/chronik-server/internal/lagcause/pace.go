@@ -55,6 +55,20 @@ func (d *diagnosis) flow(candidates []*Partition) *flow {
 	return f
 }
 
+// worstFlow is like flow, but prefers a topic in which the group does not catch up.
+func (d *diagnosis) worstFlow(candidates []*Partition) *flow {
+	largest := d.flow(candidates)
+	for f := largest; f != nil; f = d.flow(candidates) {
+		if !f.catchesUp() || d.fallingBehind(f) != nil {
+			return f
+		}
+		candidates = where(candidates, func(p *Partition) bool { return p.Topic != f.topic })
+	}
+	return largest
+}
+
+func (f *flow) catchesUp() bool { return f.consumed > f.produced*(1+margin) }
+
 // pace judges a group that is making progress.
 func (d *diagnosis) pace() *Finding {
 	judged := where(d.behind, func(p *Partition) bool { return p.Offset >= 0 && d.late(p) }) // a busy topic must not hide a slow one
@@ -62,7 +76,7 @@ func (d *diagnosis) pace() *Finding {
 	if keepsUp {
 		judged = d.behind
 	}
-	f := d.flow(judged)
+	f := d.worstFlow(judged)
 	if f == nil {
 		return nil
 	}
@@ -75,7 +89,7 @@ func (d *diagnosis) pace() *Finding {
 		return found(KeepingUp, "the group keeps up: it %s", rates)
 	case part != nil: // the topic's totals would hide it
 		rates = fmt.Sprintf("reads %s records/s of %s, and producers write %s%s", rate(part.consumed), names(part.partitions), rate(part.produced), part.outlook())
-	case f.consumed > f.produced*(1+margin):
+	case f.catchesUp():
 		return found(CatchingUp, "the group %s; it catches up in about %s", rates, roughly(seconds(float64(f.lag)/(f.consumed-f.produced))))
 	default:
 		rates += f.outlook()
