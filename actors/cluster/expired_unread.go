@@ -70,12 +70,13 @@ type UnreadKind string
 
 // The kinds of UnreadUpdate.
 const (
-	UnreadLost         UnreadKind = "lost"          // the offsets [From, To) expired before the group had committed them
-	UnreadAcknowledged UnreadKind = "acknowledged"  // resets the count; offsets below To are never counted
-	UnreadEstablished  UnreadKind = "established"   // sets UnreadCount.Established
-	UnreadUnsubscribed UnreadKind = "unsubscribed"  // clears it
-	UnreadPosition     UnreadKind = "position"      // the group has no offset in the partition, and is to read it from To
-	UnreadGroupDeleted UnreadKind = "group-deleted" // removes the group's counts in all topics
+	UnreadLost           UnreadKind = "lost"            // the offsets [From, To) expired before the group had committed them
+	UnreadAcknowledged   UnreadKind = "acknowledged"    // resets the count; offsets below To are never counted
+	UnreadEstablished    UnreadKind = "established"     // sets UnreadCount.Established
+	UnreadUnsubscribed   UnreadKind = "unsubscribed"    // clears it
+	UnreadPosition       UnreadKind = "position"        // the group has no offset in the partition, and is to read it from To
+	UnreadOffsetsDeleted UnreadKind = "offsets-deleted" // clears Established and CountedTo
+	UnreadGroupDeleted   UnreadKind = "group-deleted"   // removes the group's counts in all topics
 )
 
 // UnreadUpdate changes the count of a group in a topic.
@@ -140,6 +141,8 @@ func (all ExpiredUnread) With(change UnreadChange) ExpiredUnread {
 			c.Records, c.AcknowledgedAt = 0, change.At
 		case UnreadEstablished, UnreadUnsubscribed:
 			c.Established = r.Kind == UnreadEstablished
+		case UnreadOffsetsDeleted:
+			c.Established, c.CountedTo, copied = false, nil, nil
 		case UnreadPosition, UnreadGroupDeleted:
 		case UnreadLost:
 			if added := r.To - max(r.From, counted); added > 0 {

@@ -148,7 +148,9 @@ func TestStartOffsetsOfMembersThatHaveCommittedNothing(t *testing.T) {
 		runFor := func(d time.Duration) {
 			for range d / time.Second {
 				r.wait(time.Second)
-				r.heartbeatCode(member, 1)
+				if code := r.heartbeatCode(member, 1); code != kerror.None {
+					t.Fatal(code)
+				}
 			}
 		}
 		r.growT(idOfT, 1, 2)

@@ -66,13 +66,14 @@ type lagGroup struct {
 	members    int
 	idleSince  int64
 	offsets    map[*lagPartition]int64
-	packed     packedOffsets      // instead of offsets, while the group is idle
-	trend      *lagTrend          // nil without a console
-	watch      *lagWatch          // nil unless the group has been used lately
-	faults     map[faultKey]int64 // found by the last measurement
-	usedFor    time.Duration      // see addUse
-	measuredAt time.Duration      // monotonic
-	wasReading bool               // at measuredAt
+	packed     packedOffsets            // instead of offsets, while the group is idle
+	trend      *lagTrend                // nil without a console
+	watch      *lagWatch                // nil unless the group has been used lately
+	faults     map[faultKey]int64       // found by the last measurement
+	usedFor    time.Duration            // see addUse
+	measuredAt time.Duration            // monotonic
+	leftAt     map[string]time.Duration // by topic: usedFor when the members stopped subscribing to it
+	wasReading bool                     // at measuredAt
 	gone       atomic.Bool
 	share      bool // its offsets are start offsets, and are known only while it is watched
 }
@@ -179,6 +180,7 @@ func (l *lagMonitor) update(m *offsetsChanged) {
 	l.unpack(g)
 	g.members, g.idleSince = m.Members, m.IdleSince
 	var commits []offsetMove
+	removed := map[string]bool{}
 	for _, c := range m.Changes {
 		at := lagTarget{c.topicPartition, c.stored}
 		p := l.partitions[at]
@@ -187,6 +189,7 @@ func (l *lagMonitor) update(m *offsetsChanged) {
 			if had {
 				delete(g.offsets, p)
 				l.release(p)
+				removed[c.topic] = true
 			}
 			continue
 		}
@@ -202,6 +205,7 @@ func (l *lagMonitor) update(m *offsetsChanged) {
 		g.offsets[p] = c.offset
 	}
 	l.noteCommit(g, commits)
+	l.noteRemoved(g, removed)
 	l.removeIfEmpty(m.Key)
 }
 

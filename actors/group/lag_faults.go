@@ -118,10 +118,13 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 		count := im.ExpiredUnread.Get(g.id, t.StoredAs())
 		// Members may read different topics and leave one by one, so the last ones do not speak for a stopped group.
 		if w.unsubscribedFrom(p.topic, now) && (w.hasMembers || !count.Established) {
-			if establish && count.Established {
+			if count.Established && g.usedWithout(p.topic) >= establishedAfter {
 				l.queue(cluster.UnreadUpdate{Kind: cluster.UnreadUnsubscribed, Group: g.id, StoredAs: t.StoredAs()})
 			}
 			continue
+		}
+		if reading {
+			delete(g.leftAt, p.topic)
 		}
 		if !w.hasMembers && g.acknowledgedSinceUse(count) {
 			continue
@@ -161,15 +164,40 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 
 // addUse adds up the time between measurements that find the group in use. It returns true once per establishedAfter of use.
 func (g *lagGroup) addUse(reading bool, now time.Duration) bool {
+	before := g.usedFor
 	if reading && g.wasReading {
 		g.usedFor += now - g.measuredAt
 	}
 	g.wasReading, g.measuredAt = reading, now
-	if g.usedFor < establishedAfter {
-		return false
+	return g.usedFor/establishedAfter > before/establishedAfter
+}
+
+// usedWithout is called while the members do not subscribe to a topic. It returns the group's use since they stopped.
+func (g *lagGroup) usedWithout(topic string) time.Duration {
+	if _, left := g.leftAt[topic]; !left {
+		if g.leftAt == nil {
+			g.leftAt = map[string]time.Duration{}
+		}
+		g.leftAt[topic] = g.usedFor
 	}
-	g.usedFor = 0
-	return true
+	return g.usedFor - g.leftAt[topic]
+}
+
+// noteRemoved ends a group's alarms in those of the topics in which it has no offset left.
+func (l *lagMonitor) noteRemoved(g *lagGroup, topics map[string]bool) {
+	if len(topics) == 0 {
+		return
+	}
+	for p := range g.offsets {
+		delete(topics, p.topic)
+	}
+	im := l.node.View.Image()
+	for name := range topics {
+		delete(g.leftAt, name)
+		if t := im.Topics[name]; t != nil && im.ExpiredUnread.Get(g.id, t.StoredAs()).Established {
+			l.queue(cluster.UnreadUpdate{Kind: cluster.UnreadOffsetsDeleted, Group: g.id, StoredAs: t.StoredAs()})
+		}
+	}
 }
 
 // acknowledgedSinceUse reports whether `group acknowledge` came after the group's last commit and member.

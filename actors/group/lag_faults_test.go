@@ -316,14 +316,34 @@ func (l lagTest) stopEstablished() {
 // TestLastMemberReadsAnotherTopic: members may subscribe to different topics, and leave one by one.
 func TestLastMemberReadsAnotherTopic(t *testing.T) {
 	l := newFaultTest(t, 1)
-	l.stopEstablished()
-	for _, running := range []bool{true, false} {
+	l.commit("a", "g", 1, 10)
+	for range 4 { // until the last member has just completed another establishedAfter
+		l.probe(message.DescribeReplicaReply{HighWatermark: 10})
+		l.store(false)
+		l.Passed += establishedAfter / 2
+	}
+	for _, running := range []bool{true, true, false} {
 		l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: membership{hasMembers: running, topics: []string{"other"}}})
 		l.probe(message.DescribeReplicaReply{HighWatermark: 10})
 		l.store(false)
 	}
+	l.stop(10)
+	l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: membership{topics: []string{"other"}}})
 	l.probe(l.expiredTo(1010))
 	if got := l.store(false); got != 1000 {
+		t.Errorf("%d records are counted", got)
+	}
+}
+
+func TestDeletedOffsetsEndTheAlarms(t *testing.T) {
+	l := newFaultTest(t, 2)
+	l.stopEstablished()
+	l.probe(message.DescribeReplicaReply{HighWatermark: 10})
+	l.Hand(l.monitor, &offsetsChanged{Key: lagKey{"a", "g"}, IdleSince: l.Node.Expiry().Now.UnixMilli(),
+		Changes: []offsetChange{{topicPartition: topicPartition{"t", 0}, removed: true}}})
+	l.store(false)
+	l.probe(l.expiredTo(1010))
+	if got := l.store(false); got != 0 {
 		t.Errorf("%d records are counted", got)
 	}
 }
@@ -370,9 +390,10 @@ func TestFormerTopicIsNoLoss(t *testing.T) {
 	l.store(false)
 	for _, m := range []membership{
 		{hasMembers: true, topics: []string{"other"}},
-		{topics: []string{"other"}},       // a deployment
-		{},                                // on another coordinator
-		{hasMembers: true, joining: true}, // its first rebalance
+		{hasMembers: true, topics: []string{"other"}}, // an hour later
+		{topics: []string{"other"}},                   // a deployment
+		{},                                            // on another coordinator
+		{hasMembers: true, joining: true},             // its first rebalance
 	} {
 		l.Hand(l.monitor, &membersChanged{Key: key, membership: m})
 		l.Passed += establishedAfter
