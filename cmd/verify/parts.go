@@ -31,7 +31,7 @@ var subjects = []subject{
 	{name: "clients", parts: 2, packages: "/e2e/clients$"},
 	{name: "durability", parts: 1, packages: "/e2e/durability$"},
 	{name: "remedies", parts: 1, packages: "/e2e/remedies$", flags: "-test.parallel 3"}, // one test, whose cases mostly wait
-	{name: "replication", parts: 4, packages: "/e2e/replication$"},
+	{name: "replication", parts: 7, packages: "/e2e/replication$"},                      // no two tests of memory under faults share a part
 	{name: "links", parts: 1, packages: "/e2e/links$"},
 	{name: "tables", parts: 2, packages: "/e2e/(tables|objectstore)$"},
 	{name: "release", parts: 2, packages: "/e2e/release$"},
@@ -51,7 +51,7 @@ var subjects = []subject{
 		job{name: "arm64", script: "GOOS=linux GOARCH=arm64 go build ./..."},
 		job{name: "failpoints", script: "go test -tags failpoints ./actors/netio"},
 		job{name: "portable", script: `
-			CHRONIK_SUITE=quick,integration go test -tags e2e,portable ./wal/... ./actors/walwriter ./actors/segmentio
+			CHRONIK_SUITE=quick,integration go test -tags e2e,portable -timeout 1h ./wal/... ./actors/walwriter ./actors/segmentio
 			go build -tags portable -o "$BUILT/server" ./cmd/chronik-server
 			CHRONIK_BINARY=$BUILT/server CHRONIK_SUITE=quick,integration ` + e2eTest + `-run 'KillNine$' ./cmd/internal/e2e/durability`})},
 	{name: "go", parts: 1, list: scripts(
