@@ -217,7 +217,11 @@ func (r *memoryRun) write() {
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(1<<20), kgo.MaxBufferedBytes(32<<20),
 		kgo.BrokerMaxWriteBytes(2<<20))
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(r.t.Context(), memoryTimeout)
+	timeout := memoryTimeout
+	if r.bucket != nil { // segment.ms gives each small record a segment of its own: 400,000 in all, with 1 GiB
+		timeout *= 3
+	}
+	ctx, cancel := context.WithTimeout(r.t.Context(), timeout)
 	defer cancel()
 	var mu sync.Mutex
 	var failure error
