@@ -90,7 +90,7 @@ func Diagnose(f Facts) []Finding {
 		}
 	}
 	var skippedAtRestart *Finding
-	if slices.Contains([]Cause{Restarting, Rebalancing, NotFetching, Stalled, CatchingUp, HotPartition, IdleMembers, Slow}, all[0].Cause) {
+	if slices.Contains([]Cause{Restarting, Rebalancing, Unassigned, NotFetching, Stalled, CatchingUp, HotPartition, IdleMembers, Slow}, all[0].Cause) {
 		skippedAtRestart = d.noOffset() // these causes, or their next steps, restart or rebalance consumers
 	}
 	for _, loss := range []*Finding{skippedAtRestart, d.expired(), d.deleted(), d.expiring()} {
@@ -297,8 +297,12 @@ func (d *diagnosis) unassigned() *Finding {
 	}
 	if subscribed := where(ownerless, func(p *Partition) bool { return p.Subscribed }); len(subscribed) > 0 {
 		f := found(Unassigned, "no member is assigned to %s (%s)", names(subscribed), unread(subscribed))
-		unstarted := d.all(func(p *Partition) bool { return p.Subscribed && p.Offset < 0 })
-		if len(unstarted) > 0 {
+		grown := map[string]bool{}
+		for _, p := range d.all(func(p *Partition) bool { return p.Subscribed && len(p.Owners) == 0 && p.Offset < 0 }) {
+			grown[p.Topic] = true
+		}
+		if unstarted := d.all(func(p *Partition) bool { return grown[p.Topic] && p.Offset < 0 }); len(unstarted) > 0 {
+			d.behind = where(d.behind, func(p *Partition) bool { return !grown[p.Topic] }) // noOffset names only the others
 			return f.advise("stop the consumers, run %s, and start them; after a restart alone, auto.offset.reset=latest would skip the records",
 				d.resetToStart(unstarted))
 		}

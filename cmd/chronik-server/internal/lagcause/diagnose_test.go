@@ -66,6 +66,10 @@ func TestDiagnose(t *testing.T) {
 			p.Offset, p.Subscribed = -1, true
 			f.Partitions = append(f.Partitions, Partition{Topic: "t", Index: 1, Offset: -1, End: 10, Unread: 10, Subscribed: true})
 		}, "--topic t:0,1 --to-start"},
+		"growth beside a quiet topic": {func(f *Facts, p *Partition) {
+			p.Owners, p.Subscribed = nil, true
+			f.Partitions = append(f.Partitions, Partition{Topic: "quiet", Offset: -1, End: 10, Unread: 10, Subscribed: true, Owners: []int{0}})
+		}, "restart one consumer, so that the group rebalances; some clients do not notice new partitions []} {no_offset "},
 		"a member that takes turns": {func(f *Facts, p *Partition) {
 			f.Consumed["t"], p.Consumed, p.Produced = 21, 1, 2
 			f.Partitions = append(f.Partitions, Partition{Topic: "t", Index: 1, End: 5000, Unread: 5000, Age: time.Hour, Owners: []int{0}, Consumed: 20})

@@ -12,7 +12,7 @@ import (
 // margin is the share by which two rates must differ to count as different.
 const margin = 0.05
 
-// flow is a group's progress in the topic in which it is furthest behind. Rates are in offsets per second.
+// flow is a group's progress in a topic, or in some of its partitions. Rates are in offsets per second.
 type flow struct {
 	topic              string
 	partitions         []*Partition
