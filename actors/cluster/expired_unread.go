@@ -25,9 +25,10 @@ type UnreadCount struct {
 	StoredAs kafka.TopicID   `json:"StoredAs"`
 	Records  int64           `json:"Records,omitempty"` // since the last acknowledgement
 	At       kafka.Timestamp `json:"At"`                // of the last loss
-	// CountedTo has, by partition, the offset below which nothing is counted again. In a partition without an offset, it is
-	// the first one that the group should read.
+	// CountedTo has, by partition, the offset below which nothing is counted again.
 	CountedTo map[int32]int64 `json:"CountedTo,omitempty"`
+	// Positions has, for partitions without an offset, the first one that the group should read. It is empty unless Established.
+	Positions map[int32]int64 `json:"Positions,omitempty"`
 	// Established is set once the group has read the topic for so long that its stop is worth an alarm.
 	Established    bool            `json:"Established,omitempty"`
 	AcknowledgedAt kafka.Timestamp `json:"AcknowledgedAt,omitempty"`
@@ -42,10 +43,11 @@ func (c *UnreadCount) Shown(now kafka.Timestamp) int64 {
 }
 
 func (c *UnreadCount) size() int {
-	if len(c.CountedTo) == 0 {
+	entries := len(c.CountedTo) + len(c.Positions)
+	if entries == 0 {
 		return 100 + len(c.Group)
 	}
-	return 200 + len(c.Group) + 24*len(c.CountedTo)
+	return 200 + len(c.Group) + 24*entries
 }
 
 // priority orders counts for eviction. Dropping one of priority 0 loses no alarm.
@@ -70,13 +72,13 @@ type UnreadKind string
 
 // The kinds of UnreadUpdate.
 const (
-	UnreadLost           UnreadKind = "lost"            // the offsets [From, To) expired before the group had committed them
-	UnreadAcknowledged   UnreadKind = "acknowledged"    // resets the count; offsets below To are never counted
-	UnreadEstablished    UnreadKind = "established"     // sets UnreadCount.Established
-	UnreadUnsubscribed   UnreadKind = "unsubscribed"    // clears it
-	UnreadPosition       UnreadKind = "position"        // the group has no offset in the partition, and is to read it from To
-	UnreadOffsetsDeleted UnreadKind = "offsets-deleted" // clears Established and CountedTo
-	UnreadGroupDeleted   UnreadKind = "group-deleted"   // removes the group's counts in all topics
+	UnreadLost         UnreadKind = "lost"          // the offsets [From, To) expired before the group had committed them
+	UnreadAcknowledged UnreadKind = "acknowledged"  // resets the count; offsets below To are never counted
+	UnreadEstablished  UnreadKind = "established"   // sets UnreadCount.Established
+	UnreadUnsubscribed UnreadKind = "unsubscribed"  // clears it, and the positions
+	UnreadPosition     UnreadKind = "position"      // the group has no offset in the partition, and is to read it from To
+	UnreadCommitted    UnreadKind = "committed"     // removes the partition's position
+	UnreadGroupDeleted UnreadKind = "group-deleted" // removes the group's counts in all topics
 )
 
 // UnreadUpdate changes the count of a group in a topic.
@@ -123,43 +125,66 @@ func (all ExpiredUnread) Dropped(now kafka.Timestamp) int64 {
 // With applies a change. No offset is counted twice, so a change may be repeated.
 func (all ExpiredUnread) With(change UnreadChange) ExpiredUnread {
 	next := slices.Clone(all)
-	var copied *UnreadCount // the count whose map this change already owns
-	for _, r := range change.Updates {
-		if r.Kind == UnreadGroupDeleted {
-			next = slices.DeleteFunc(next, func(c UnreadCount) bool { return c.Group == r.Group && c.StoredAs != kafka.TopicID{} })
+	var copied *UnreadCount // the count whose maps this change already owns
+	for _, u := range change.Updates {
+		if u.Kind == UnreadGroupDeleted {
+			next = slices.DeleteFunc(next, func(c UnreadCount) bool { return c.Group == u.Group && c.StoredAs != kafka.TopicID{} })
 			copied = nil
 			continue
 		}
-		i, found := next.find(r.Group, r.StoredAs)
+		i, found := next.find(u.Group, u.StoredAs)
 		if !found {
-			next, copied = slices.Insert(next, i, UnreadCount{Group: r.Group, StoredAs: r.StoredAs, At: change.At}), nil
+			next, copied = slices.Insert(next, i, UnreadCount{Group: u.Group, StoredAs: u.StoredAs, At: change.At}), nil
 		}
-		c := &next[i]
-		counted, stored := c.CountedTo[r.Partition]
-		switch r.Kind {
-		case UnreadAcknowledged:
-			c.Records, c.AcknowledgedAt = 0, change.At
-		case UnreadEstablished, UnreadUnsubscribed:
-			c.Established = r.Kind == UnreadEstablished
-		case UnreadOffsetsDeleted:
-			c.Established, c.CountedTo, copied = false, nil, nil
-		case UnreadPosition, UnreadGroupDeleted:
-		case UnreadLost:
-			if added := r.To - max(r.From, counted); added > 0 {
-				c.Records, c.At = c.Shown(change.At)+added, change.At
-			}
+		if copied != &next[i] {
+			copied = &next[i]
+			copied.CountedTo, copied.Positions = maps.Clone(copied.CountedTo), maps.Clone(copied.Positions)
 		}
-		if first := r.Kind == UnreadPosition && !stored; r.To <= counted && !first {
-			continue
-		}
-		if copied != c {
-			own := make(map[int32]int64, len(c.CountedTo)+1)
-			maps.Copy(own, c.CountedTo)
-			c.CountedTo, copied = own, c
-		}
-		c.CountedTo[r.Partition] = r.To
+		copied.apply(u, change.At)
 	}
 	return next.bounded(change.At)
+}
+
+// apply changes c and its maps in place.
+func (c *UnreadCount) apply(u UnreadUpdate, now kafka.Timestamp) {
+	switch u.Kind {
+	case UnreadLost:
+		if added := u.To - max(u.From, c.CountedTo[u.Partition]); added > 0 {
+			c.Records, c.At = c.Shown(now)+added, now
+		}
+		c.countTo(u)
+	case UnreadAcknowledged:
+		c.Records, c.AcknowledgedAt = 0, now
+		c.countTo(u)
+	case UnreadEstablished:
+		c.Established = true
+	case UnreadUnsubscribed:
+		c.Established, c.Positions = false, nil
+	case UnreadPosition:
+		if c.Established {
+			c.Positions = withOffset(c.Positions, u)
+		}
+	case UnreadCommitted:
+		delete(c.Positions, u.Partition)
+		if len(c.Positions) == 0 { // as after a snapshot
+			c.Positions = nil
+		}
+	case UnreadGroupDeleted: // see With
+	}
+}
+
+func (c *UnreadCount) countTo(u UnreadUpdate) {
+	if u.To > c.CountedTo[u.Partition] {
+		c.CountedTo = withOffset(c.CountedTo, u)
+	}
+}
+
+func withOffset(offsets map[int32]int64, u UnreadUpdate) map[int32]int64 {
+	if offsets == nil {
+		offsets = map[int32]int64{}
+	}
+	offsets[u.Partition] = u.To
+	return offsets
 }
 
 // bounded drops counts until the rest fits: by priority, and the oldest first.

@@ -116,15 +116,17 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 			continue
 		}
 		count := im.ExpiredUnread.Get(g.id, t.StoredAs())
+		unsubscribed := w.unsubscribedFrom(p.topic, now)
+		if reading && !unsubscribed {
+			delete(g.leftAt, p.topic)
+		}
 		// Members may read different topics and leave one by one, so the last ones do not speak for a stopped group.
-		if w.unsubscribedFrom(p.topic, now) && (w.hasMembers || !count.Established) {
-			if count.Established && g.usedWithout(p.topic) >= establishedAfter {
+		if unsubscribed && (w.hasMembers || !count.Established) {
+			usedWithout := g.noteUnsubscribed(p.topic)
+			if count.Established && usedWithout >= establishedAfter {
 				l.queue(cluster.UnreadUpdate{Kind: cluster.UnreadUnsubscribed, Group: g.id, StoredAs: t.StoredAs()})
 			}
 			continue
-		}
-		if reading {
-			delete(g.leftAt, p.topic)
 		}
 		if !w.hasMembers && g.acknowledgedSinceUse(count) {
 			continue
@@ -132,7 +134,7 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 		if establish && !count.Established {
 			l.queue(cluster.UnreadUpdate{Kind: cluster.UnreadEstablished, Group: g.id, StoredAs: t.StoredAs()})
 		}
-		l.storePosition(w, count, p)
+		l.updatePosition(w, count, p)
 		expired := func(r lag.Retention, from, to int64) {
 			from, to = max(from, r.From, count.CountedTo[p.partition]), min(to, r.To)
 			if from < to {
@@ -172,8 +174,8 @@ func (g *lagGroup) addUse(reading bool, now time.Duration) bool {
 	return g.usedFor/establishedAfter > before/establishedAfter
 }
 
-// usedWithout is called while the members do not subscribe to a topic. It returns the group's use since they stopped.
-func (g *lagGroup) usedWithout(topic string) time.Duration {
+// noteUnsubscribed records that the members do not subscribe to a topic. It returns the group's use since they stopped.
+func (g *lagGroup) noteUnsubscribed(topic string) time.Duration {
 	if _, left := g.leftAt[topic]; !left {
 		if g.leftAt == nil {
 			g.leftAt = map[string]time.Duration{}
@@ -183,7 +185,7 @@ func (g *lagGroup) usedWithout(topic string) time.Duration {
 	return g.usedFor - g.leftAt[topic]
 }
 
-// noteRemoved ends a group's alarms in those of the topics in which it has no offset left.
+// noteRemoved ends a group's alarms for each of the topics that has no offset left.
 func (l *lagMonitor) noteRemoved(g *lagGroup, topics map[string]bool) {
 	if len(topics) == 0 {
 		return
@@ -195,7 +197,7 @@ func (l *lagMonitor) noteRemoved(g *lagGroup, topics map[string]bool) {
 	for name := range topics {
 		delete(g.leftAt, name)
 		if t := im.Topics[name]; t != nil && im.ExpiredUnread.Get(g.id, t.StoredAs()).Established {
-			l.queue(cluster.UnreadUpdate{Kind: cluster.UnreadOffsetsDeleted, Group: g.id, StoredAs: t.StoredAs()})
+			l.queue(cluster.UnreadUpdate{Kind: cluster.UnreadUnsubscribed, Group: g.id, StoredAs: t.StoredAs()})
 		}
 	}
 }

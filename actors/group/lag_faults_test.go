@@ -335,6 +335,23 @@ func TestLastMemberReadsAnotherTopic(t *testing.T) {
 	}
 }
 
+func TestReadRecordsAreNoLossOnceTheOffsetIsDeleted(t *testing.T) {
+	l := newFaultTest(t, 2)
+	l.stopEstablished()
+	idleSince := l.Node.Expiry().Now.UnixMilli()
+	for _, change := range []offsetChange{{offset: 1010, newest: true}, {removed: true}} {
+		change.topicPartition = topicPartition{"t", 1}
+		l.Hand(l.monitor, &offsetsChanged{Key: lagKey{"a", "g"}, IdleSince: idleSince,
+			Changes: []offsetChange{{topicPartition: topicPartition{"t", 0}, offset: 1010}, change}})
+		l.probe(message.DescribeReplicaReply{HighWatermark: 1010})
+		l.store(false)
+	}
+	l.probe(l.expiredTo(1010))
+	if got := l.store(false); got != 0 {
+		t.Errorf("%d records are counted", got)
+	}
+}
+
 func TestDeletedOffsetsEndTheAlarms(t *testing.T) {
 	l := newFaultTest(t, 2)
 	l.stopEstablished()

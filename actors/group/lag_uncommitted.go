@@ -2,13 +2,14 @@ package group
 
 import (
 	"iter"
+	"slices"
 
 	"chronik/actors/cluster"
 )
 
 // Some clients commit in a partition only after its first record. Until then, the monitor takes the end that the partition had
 // when it first saw the subscription for the group's position. For an established group it stores that position in
-// cluster.UnreadCount.CountedTo, where it outlasts the members and the coordinator.
+// cluster.UnreadCount.Positions, where it outlasts the members and the coordinator, until the first commit.
 
 // findUncommitted updates the partitions that a group is expected to read, and in which it has no offset.
 func (l *lagMonitor) findUncommitted(im *cluster.Image, g *lagGroup, room *int) {
@@ -51,16 +52,16 @@ func (l *lagMonitor) findUncommitted(im *cluster.Image, g *lagGroup, room *int) 
 	}
 }
 
-// storedPositions yields CountedTo for the topics in which a group is established, in order.
+// storedPositions yields a group's stored positions, in order.
 func storedPositions(im *cluster.Image, group string) iter.Seq2[lagTarget, int64] {
 	return func(yield func(lagTarget, int64) bool) {
 		for _, c := range im.ExpiredUnread.Of(group) {
 			t := im.Stored(c.StoredAs)
-			if t == nil || !c.Established || len(c.CountedTo) == 0 {
+			if t == nil || len(c.Positions) == 0 {
 				continue
 			}
 			for i := range int32(len(t.Partitions)) {
-				if first, ok := c.CountedTo[i]; ok && !yield(lagTarget{topicPartition{t.Name, i}, c.StoredAs}, first) {
+				if first, ok := c.Positions[i]; ok && !yield(lagTarget{topicPartition{t.Name, i}, c.StoredAs}, first) {
 					return
 				}
 			}
@@ -68,27 +69,21 @@ func storedPositions(im *cluster.Image, group string) iter.Seq2[lagTarget, int64
 	}
 }
 
-// stoppedWithoutOffset reports whether a stopped group has a stored position in a partition without an offset.
+// stoppedWithoutOffset reports whether a stopped group has a stored position.
 func (l *lagMonitor) stoppedWithoutOffset(im *cluster.Image, g *lagGroup) bool {
-	if g.share || !l.hasStopped(im, g) {
-		return false
-	}
-	var committed targetSet
-	for at := range storedPositions(im, g.id) {
-		if committed == nil {
-			committed = l.committedTargets(g)
-		}
-		if !committed.has(at) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(im.ExpiredUnread.Of(g.id), func(c cluster.UnreadCount) bool { return len(c.Positions) > 0 && l.stoppedIn(g, c) })
 }
 
-// storePosition queues the position of an established group in a partition without an offset, unless one is stored.
-func (l *lagMonitor) storePosition(w *lagWatch, count cluster.UnreadCount, p *lagPartition) {
+// updatePosition queues the change that brings the stored position in a partition up to date.
+func (l *lagMonitor) updatePosition(w *lagWatch, count cluster.UnreadCount, p *lagPartition) {
+	update := cluster.UnreadUpdate{Group: count.Group, StoredAs: count.StoredAs, Partition: p.partition}
 	first, uncommitted := w.uncommitted[p]
-	if _, stored := count.CountedTo[p.partition]; uncommitted && first >= 0 && count.Established && !stored {
-		l.queue(cluster.UnreadUpdate{Kind: cluster.UnreadPosition, Group: count.Group, StoredAs: count.StoredAs, Partition: p.partition, To: first})
+	switch _, stored := count.Positions[p.partition]; {
+	case stored && !uncommitted:
+		update.Kind = cluster.UnreadCommitted
+		l.queue(update)
+	case !stored && uncommitted && first >= 0 && count.Established && w.hasMembers:
+		update.Kind, update.To = cluster.UnreadPosition, first
+		l.queue(update)
 	}
 }
