@@ -75,7 +75,7 @@ const (
 	UnreadLost         UnreadKind = "lost"          // the offsets [From, To) expired before the group had committed them
 	UnreadAcknowledged UnreadKind = "acknowledged"  // resets the count; offsets below To are never counted
 	UnreadEstablished  UnreadKind = "established"   // sets UnreadCount.Established
-	UnreadUnsubscribed UnreadKind = "unsubscribed"  // clears it, and the positions
+	UnreadUnsubscribed UnreadKind = "unsubscribed"  // clears it and the positions; also sent for deleted offsets
 	UnreadPosition     UnreadKind = "position"      // the group has no offset in the partition, and is to read it from To
 	UnreadCommitted    UnreadKind = "committed"     // removes the partition's position
 	UnreadGroupDeleted UnreadKind = "group-deleted" // removes the group's counts in all topics
@@ -166,7 +166,7 @@ func (c *UnreadCount) apply(u UnreadUpdate, now kafka.Timestamp) {
 		}
 	case UnreadCommitted:
 		delete(c.Positions, u.Partition)
-		if len(c.Positions) == 0 { // as after a snapshot
+		if len(c.Positions) == 0 { // nil, as in a decoded snapshot
 			c.Positions = nil
 		}
 	case UnreadGroupDeleted: // see With

@@ -134,7 +134,7 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 		if establish && !count.Established {
 			l.queue(cluster.UnreadUpdate{Kind: cluster.UnreadEstablished, Group: g.id, StoredAs: t.StoredAs()})
 		}
-		l.updatePosition(w, count, p)
+		l.updatePosition(w, count, p, reading)
 		expired := func(r lag.Retention, from, to int64) {
 			from, to = max(from, r.From, count.CountedTo[p.partition]), min(to, r.To)
 			if from < to {

@@ -352,6 +352,23 @@ func TestReadRecordsAreNoLossOnceTheOffsetIsDeleted(t *testing.T) {
 	}
 }
 
+// TestPositionOfAShortJob has runs that all fall between two measurements.
+func TestPositionOfAShortJob(t *testing.T) {
+	l := newFaultTest(t, 2)
+	l.commit("a", "g", 1, 10)
+	for range 20 {
+		for _, running := range []bool{true, false} {
+			l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: membership{hasMembers: running, topics: []string{"t"}}})
+		}
+		l.Passed += 4 * time.Minute
+		l.probe(message.DescribeReplicaReply{HighWatermark: 10})
+		l.store(false)
+	}
+	if counts := l.Node.View.Image().ExpiredUnread.Of("g"); len(counts) != 1 || counts[0].Positions[1] != 10 {
+		t.Errorf("%+v", counts)
+	}
+}
+
 func TestDeletedOffsetsEndTheAlarms(t *testing.T) {
 	l := newFaultTest(t, 2)
 	l.stopEstablished()

@@ -75,14 +75,14 @@ func (l *lagMonitor) stoppedWithoutOffset(im *cluster.Image, g *lagGroup) bool {
 }
 
 // updatePosition queues the change that brings the stored position in a partition up to date.
-func (l *lagMonitor) updatePosition(w *lagWatch, count cluster.UnreadCount, p *lagPartition) {
+func (l *lagMonitor) updatePosition(w *lagWatch, count cluster.UnreadCount, p *lagPartition, reading bool) {
 	update := cluster.UnreadUpdate{Group: count.Group, StoredAs: count.StoredAs, Partition: p.partition}
 	first, uncommitted := w.uncommitted[p]
 	switch _, stored := count.Positions[p.partition]; {
 	case stored && !uncommitted:
 		update.Kind = cluster.UnreadCommitted
 		l.queue(update)
-	case !stored && uncommitted && first >= 0 && count.Established && w.hasMembers:
+	case !stored && uncommitted && first >= 0 && count.Established && reading:
 		update.Kind, update.To = cluster.UnreadPosition, first
 		l.queue(update)
 	}
