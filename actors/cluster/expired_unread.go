@@ -25,6 +25,8 @@ type UnreadCount struct {
 	StoredAs kafka.TopicID   `json:"StoredAs"`
 	Records  int64           `json:"Records,omitempty"` // since the last acknowledgement
 	At       kafka.Timestamp `json:"At"`                // of the last loss
+	// LostIn has the partitions of Records, in order.
+	LostIn []int32 `json:"LostIn,omitempty"`
 	// CountedTo has, by partition, the offset below which nothing is counted again.
 	CountedTo map[int32]int64 `json:"CountedTo,omitempty"`
 	// Positions has, for partitions without an offset, the first one that the group should read. It is empty unless Established.
@@ -32,6 +34,9 @@ type UnreadCount struct {
 	// Established is set once the group has read the topic for so long that its stop is worth an alarm.
 	Established    bool            `json:"Established,omitempty"`
 	AcknowledgedAt kafka.Timestamp `json:"AcknowledgedAt,omitempty"`
+	// Samples counts the group's uses with the topic until it is Established, and then its latest uses without the topic.
+	Samples   int64           `json:"Samples,omitempty"`
+	SampledAt kafka.Timestamp `json:"SampledAt,omitempty"`
 }
 
 // Shown returns Records, or 0 if the count has aged out.
@@ -45,9 +50,9 @@ func (c *UnreadCount) Shown(now kafka.Timestamp) int64 {
 func (c *UnreadCount) size() int {
 	entries := len(c.CountedTo) + len(c.Positions)
 	if entries == 0 {
-		return 100 + len(c.Group)
+		return 130 + len(c.Group)
 	}
-	return 200 + len(c.Group) + 24*entries
+	return 230 + len(c.Group) + 24*entries + 4*len(c.LostIn)
 }
 
 // priority orders counts for eviction. Dropping one of priority 0 loses no alarm.
@@ -74,8 +79,9 @@ type UnreadKind string
 const (
 	UnreadLost         UnreadKind = "lost"          // the offsets [From, To) expired before the group had committed them
 	UnreadAcknowledged UnreadKind = "acknowledged"  // resets the count; offsets below To are never counted
+	UnreadSampled      UnreadKind = "sampled"       // sets UnreadCount.Samples to To
 	UnreadEstablished  UnreadKind = "established"   // sets UnreadCount.Established
-	UnreadUnsubscribed UnreadKind = "unsubscribed"  // clears it and the positions; also sent for deleted offsets
+	UnreadUnsubscribed UnreadKind = "unsubscribed"  // clears Established and Positions; also sent for deleted offsets
 	UnreadPosition     UnreadKind = "position"      // the group has no offset in the partition, and is to read it from To
 	UnreadCommitted    UnreadKind = "committed"     // removes the partition's position
 	UnreadGroupDeleted UnreadKind = "group-deleted" // removes the group's counts in all topics
@@ -122,6 +128,15 @@ func (all ExpiredUnread) Dropped(now kafka.Timestamp) int64 {
 	return c.Shown(now)
 }
 
+// HeldBy returns all without the counts of topics that are deleted for good.
+func (all ExpiredUnread) HeldBy(im *Image) ExpiredUnread {
+	gone := func(c UnreadCount) bool { return c.StoredAs != kafka.TopicID{} && im.Held(c.StoredAs) == nil }
+	if !slices.ContainsFunc(all, gone) {
+		return all
+	}
+	return slices.DeleteFunc(slices.Clone(all), gone)
+}
+
 // With applies a change. No offset is counted twice, so a change may be repeated.
 func (all ExpiredUnread) With(change UnreadChange) ExpiredUnread {
 	next := slices.Clone(all)
@@ -150,16 +165,20 @@ func (c *UnreadCount) apply(u UnreadUpdate, now kafka.Timestamp) {
 	switch u.Kind {
 	case UnreadLost:
 		if added := u.To - max(u.From, c.CountedTo[u.Partition]); added > 0 {
-			c.Records, c.At = c.Shown(now)+added, now
+			c.addLoss(u.Partition, added, now)
 		}
 		c.countTo(u)
 	case UnreadAcknowledged:
 		c.Records, c.AcknowledgedAt = 0, now
+		c.LostIn = nil
 		c.countTo(u)
+	case UnreadSampled:
+		c.Samples, c.SampledAt = u.To, now
 	case UnreadEstablished:
-		c.Established = true
+		c.Established, c.Samples = true, 0
 	case UnreadUnsubscribed:
-		c.Established, c.Positions = false, nil
+		c.Established, c.Samples = false, 0
+		c.Positions = nil
 	case UnreadPosition:
 		if c.Established {
 			c.Positions = withOffset(c.Positions, u)
@@ -170,6 +189,17 @@ func (c *UnreadCount) apply(u UnreadUpdate, now kafka.Timestamp) {
 			c.Positions = nil
 		}
 	case UnreadGroupDeleted: // see With
+	}
+}
+
+func (c *UnreadCount) addLoss(partition int32, records int64, now kafka.Timestamp) {
+	if c.Shown(now) == 0 {
+		c.Records, c.LostIn = 0, nil
+	}
+	c.Records += records
+	c.At = now
+	if i, found := slices.BinarySearch(c.LostIn, partition); !found {
+		c.LostIn = slices.Insert(slices.Clip(c.LostIn), i, partition) // a copy: older images share the array
 	}
 }
 

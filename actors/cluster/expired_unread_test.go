@@ -37,6 +37,26 @@ func TestExpiredUnread(t *testing.T) {
 	}
 }
 
+func TestLostInEndsWithTheCount(t *testing.T) {
+	lost := func(partition int32) UnreadUpdate { return UnreadUpdate{Kind: UnreadLost, Partition: partition, To: 5} }
+	first := ExpiredUnread{}.With(UnreadChange{Updates: []UnreadUpdate{lost(3), lost(1), lost(4)}})
+	more := first.With(UnreadChange{Updates: []UnreadUpdate{lost(2)}})
+	acknowledged := first.With(UnreadChange{Updates: []UnreadUpdate{{Kind: UnreadAcknowledged}, lost(2)}})
+	agedOut := first.With(UnreadChange{At: kafka.Timestamp(UnreadShownFor.Milliseconds() + 1), Updates: []UnreadUpdate{lost(2)}})
+	if got := fmt.Sprint(first[0].LostIn, more[0].LostIn, acknowledged[0].LostIn, agedOut[0].LostIn); got != "[1 3 4] [1 2 3 4] [2] [2]" {
+		t.Error(got)
+	}
+}
+
+func TestCountsEndWithTheirTopic(t *testing.T) {
+	live, softDeleted, purged := kafka.TopicID{1}, kafka.TopicID{2}, kafka.TopicID{3}
+	im := &Image{ByID: map[kafka.TopicID]*Topic{live: {ID: live}}, ByStorageID: map[kafka.TopicID]*Topic{softDeleted: {StorageID: softDeleted}}}
+	all := ExpiredUnread{{Records: 7}, {Group: "g", StoredAs: live}, {Group: "g", StoredAs: softDeleted}, {Group: "g", StoredAs: purged}}
+	if got := all.HeldBy(im); fmt.Sprint(got) != fmt.Sprint(all[:3]) || all[3].StoredAs != purged {
+		t.Errorf("%v of %v", got, all)
+	}
+}
+
 func TestAcknowledgementsDisplaceNoCount(t *testing.T) {
 	all := ExpiredUnread{}.With(UnreadChange{At: 1, Updates: []UnreadUpdate{{Kind: UnreadLost, Group: "g", To: 5},
 		{Kind: UnreadEstablished, Group: "g", StoredAs: kafka.TopicID{1}}}})

@@ -32,7 +32,7 @@ type cleanups struct {
 	expiry    ask.Handle // pending while there are idle groups
 	expiryAt  time.Time
 	retention time.Duration // at the last housekeeping
-	nextGroup wal.GroupID   // of the metadata, likewise
+	nextGroup wal.GroupID   // Image.NextGroup at the last housekeeping
 }
 
 // clean adds to the cleanups of some idle groups.

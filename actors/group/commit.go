@@ -65,12 +65,12 @@ func (s *offsetStore) commitRecords(req *kmsg.OffsetCommitRequest) []record {
 	}
 	records := make([]record, 0, partitionCount(req))
 	for _, t := range req.Topics {
-		stored, known := l.topics.StoredAs(t.TopicID), s.accountedIn(&l, t.Topic)
+		stored, accounted := l.topics.StoredAs(t.TopicID), s.accountedIn(&l, t.Topic)
 		for _, p := range t.Partitions {
 			if l.metadataTooLarge(p.Metadata) {
 				continue
 			}
-			v := committed{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, CommittedAt: now, ExpireAt: expireAt, TopicID: stored, Accounted: known}
+			v := committed{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, CommittedAt: now, ExpireAt: expireAt, TopicID: stored, Accounted: accounted}
 			if p.Metadata != nil {
 				v.Metadata = *p.Metadata
 			}

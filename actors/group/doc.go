@@ -119,6 +119,7 @@
 //	memory.go                  what a group costs, and what is refused when the node's share is used up
 //	offset_moves.go            how offsets follow a topic that is soft-deleted or undeleted
 //	added_partitions.go        which groups get offset 0 in a topic's new partitions
+//	lag_established.go         which groups raise alarms after they stop
 //	lag_faults.go              the ways in which a group misses records without its lag showing it
 //	offset_copies.go           which offsets of a cluster link a group accepts
 //	rebalance.go, timers.go    classic groups: what ends a rebalance, and when members expire

@@ -66,17 +66,16 @@ type lagGroup struct {
 	members    int
 	idleSince  int64
 	offsets    map[*lagPartition]int64
-	packed     packedOffsets            // instead of offsets, while the group is idle
-	trend      *lagTrend                // nil without a console
-	watch      *lagWatch                // nil unless the group has been used lately
-	faults     map[faultKey]int64       // found by the last measurement
-	usedFor    time.Duration            // see addUse
-	measuredAt time.Duration            // monotonic
-	leftAt     map[string]time.Duration // by topic: usedFor when the members stopped subscribing to it
-	wasReading bool                     // at measuredAt
+	packed     packedOffsets      // instead of offsets, while the group is idle
+	trend      *lagTrend          // nil without a console
+	watch      *lagWatch          // nil unless the group has been used lately
+	faults     map[faultKey]int64 // found by the last measurement
+	sampleFrom time.Duration      // monotonic; sampleEvery after its first use on this node, or 0
 	gone       atomic.Bool
 	share      bool // its offsets are start offsets, and are known only while it is watched
 }
+
+func (g *lagGroup) hasOffsets() bool { return len(g.offsets) > 0 || g.packed != "" }
 
 // lagPartition is a partition for which at least one group has an offset, or should have one.
 type lagPartition struct {
@@ -211,7 +210,7 @@ func (l *lagMonitor) update(m *offsetsChanged) {
 
 // removeIfEmpty removes a group about which there is nothing to know.
 func (l *lagMonitor) removeIfEmpty(key lagKey) {
-	if g := l.groups[key]; len(g.offsets) == 0 && g.packed == "" && g.members == 0 && g.watch == nil && !g.share {
+	if g := l.groups[key]; !g.hasOffsets() && g.members == 0 && g.watch == nil && !g.share {
 		l.remove(key)
 	}
 }

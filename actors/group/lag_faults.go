@@ -25,10 +25,8 @@ const (
 	uncommittedFor = 5 * time.Minute
 	// unknownFor is how many measurements in a row a partition may miss, as during an election.
 	unknownFor = 4
-	// A group that has been in use for establishedAfter in all is no test run. If it stops, it raises alarms for stoppedFor,
-	// which covers the warning for a topic with the default retention.
-	establishedAfter = time.Hour
-	stoppedFor       = 7 * 24 * time.Hour
+	// stoppedFor is how long an established group raises alarms once it stops. It covers the warning for the default retention.
+	stoppedFor = 7 * 24 * time.Hour
 	// maxPendingUpdates bounds the updates that wait for the metadata leader, and maxUpdatesAtOnce those of one command.
 	maxPendingUpdates = 20_000
 	maxUpdatesAtOnce  = 1000
@@ -109,7 +107,7 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 		w = &lagWatch{}
 	}
 	reading, faults := w.inUse(now) && !w.joining, map[faultKey]int64{}
-	establish := g.addUse(reading, now) && im.AtLeast(cluster.Level8)
+	used := g.takeUse(now)
 	for p, offset := range l.positionsOf(g) {
 		t := im.ByGroup[p.log].Topic
 		if p.deleted || t == nil || t.Deletion != nil || t.Mirror.IsCopy() { // the source has a mirror's consumers
@@ -117,24 +115,17 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 		}
 		count := im.ExpiredUnread.Get(g.id, t.StoredAs())
 		unsubscribed := w.unsubscribedFrom(p.topic, now)
-		if reading && !unsubscribed {
-			delete(g.leftAt, p.topic)
+		if used && im.AtLeast(cluster.Level8) {
+			l.sampleUse(g, t, count, !unsubscribed)
 		}
 		// Members may read different topics and leave one by one, so the last ones do not speak for a stopped group.
 		if unsubscribed && (w.hasMembers || !count.Established) {
-			usedWithout := g.noteUnsubscribed(p.topic)
-			if count.Established && usedWithout >= establishedAfter {
-				l.queue(cluster.UnreadUpdate{Kind: cluster.UnreadUnsubscribed, Group: g.id, StoredAs: t.StoredAs()})
-			}
 			continue
 		}
 		if !w.hasMembers && g.acknowledgedSinceUse(count) {
 			continue
 		}
-		if establish && !count.Established {
-			l.queue(cluster.UnreadUpdate{Kind: cluster.UnreadEstablished, Group: g.id, StoredAs: t.StoredAs()})
-		}
-		l.updatePosition(w, count, p, reading)
+		l.updatePosition(w, count, p, reading || used)
 		expired := func(r lag.Retention, from, to int64) {
 			from, to = max(from, r.From, count.CountedTo[p.partition]), min(to, r.To)
 			if from < to {
@@ -162,60 +153,6 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 		}
 	}
 	return faults
-}
-
-// addUse adds up the time between measurements that find the group in use. It returns true once per establishedAfter of use.
-func (g *lagGroup) addUse(reading bool, now time.Duration) bool {
-	before := g.usedFor
-	if reading && g.wasReading {
-		g.usedFor += now - g.measuredAt
-	}
-	g.wasReading, g.measuredAt = reading, now
-	return g.usedFor/establishedAfter > before/establishedAfter
-}
-
-// noteUnsubscribed records that the members do not subscribe to a topic. It returns the group's use since they stopped.
-func (g *lagGroup) noteUnsubscribed(topic string) time.Duration {
-	if _, left := g.leftAt[topic]; !left {
-		if g.leftAt == nil {
-			g.leftAt = map[string]time.Duration{}
-		}
-		g.leftAt[topic] = g.usedFor
-	}
-	return g.usedFor - g.leftAt[topic]
-}
-
-// noteRemoved ends a group's alarms for each of the topics that has no offset left.
-func (l *lagMonitor) noteRemoved(g *lagGroup, topics map[string]bool) {
-	if len(topics) == 0 {
-		return
-	}
-	for p := range g.offsets {
-		delete(topics, p.topic)
-	}
-	im := l.node.View.Image()
-	for name := range topics {
-		delete(g.leftAt, name)
-		if t := im.Topics[name]; t != nil && im.ExpiredUnread.Get(g.id, t.StoredAs()).Established {
-			l.queue(cluster.UnreadUpdate{Kind: cluster.UnreadUnsubscribed, Group: g.id, StoredAs: t.StoredAs()})
-		}
-	}
-}
-
-// acknowledgedSinceUse reports whether `group acknowledge` came after the group's last commit and member.
-func (g *lagGroup) acknowledgedSinceUse(c cluster.UnreadCount) bool {
-	return g.idleSince != inUse && int64(c.AcknowledgedAt) >= g.idleSince
-}
-
-// stoppedIn reports whether a group that is not in use is still expected to read the topic of c. It depends only on
-// durable facts, so every coordinator gives the same answer.
-func (l *lagMonitor) stoppedIn(g *lagGroup, c cluster.UnreadCount) bool {
-	return c.Established && !g.acknowledgedSinceUse(c) && idleTime(g.idleSince, l.node.Expiry().Now) < stoppedFor
-}
-
-// hasStopped is stoppedIn for any topic.
-func (l *lagMonitor) hasStopped(im *cluster.Image, g *lagGroup) bool {
-	return slices.ContainsFunc(im.ExpiredUnread.Of(g.id), func(c cluster.UnreadCount) bool { return l.stoppedIn(g, c) })
 }
 
 // offsetsLeft returns the time until the offsets of an idle group expire. expires is false for other groups.

@@ -78,6 +78,18 @@ func (l lagTest) expiredTo(to int64) message.DescribeReplicaReply {
 		Retention: lag.Retention{To: to, AtMs: l.Node.Expiry().Now.UnixMilli(), ExpiringTo: to + 100}}
 }
 
+// establishedAfter is how long a steady consumer takes to become established.
+const establishedAfter = samplesNeeded * sampleEvery
+
+// run measures and stores once per sampleEvery, from now until d has passed. The partitions end at offset 10.
+func (l lagTest) run(d time.Duration) {
+	for i := range d/sampleEvery + 1 {
+		l.Passed += min(i, 1) * sampleEvery
+		l.probe(message.DescribeReplicaReply{HighWatermark: 10})
+		l.store(false)
+	}
+}
+
 // stop packs g, whose last use is now, at an offset.
 func (l lagTest) stop(offset int64) *offsetsPacked {
 	m := &offsetsPacked{Key: lagKey{"a", "g"}, IdleSince: l.Node.Expiry().Now.UnixMilli(),
@@ -138,10 +150,7 @@ func TestStoppedGroup(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := newFaultTest(t, 1)
 			l.commit("a", "g", 1, 10)
-			l.probe(message.DescribeReplicaReply{HighWatermark: 10})
-			l.Passed += c.ran
-			l.probe(message.DescribeReplicaReply{HighWatermark: 10})
-			l.store(false)
+			l.run(c.ran)
 			packed := l.stop(10)
 			for range 2 {
 				l.probe(message.DescribeReplicaReply{HighWatermark: 10, Retention: lag.Retention{ExpiringTo: 20}})
@@ -302,10 +311,7 @@ func TestAbandonedTopicRaisesNoAlarm(t *testing.T) {
 // stopEstablished stops g at offset 10 after a long use, and moves it to a coordinator that knows only what is durable.
 func (l lagTest) stopEstablished() {
 	l.commit("a", "g", 1, 10)
-	l.probe(message.DescribeReplicaReply{HighWatermark: 10})
-	l.Passed += establishedAfter
-	l.probe(message.DescribeReplicaReply{HighWatermark: 10})
-	l.store(false)
+	l.run(establishedAfter)
 	l.probe(message.DescribeReplicaReply{HighWatermark: 10})
 	l.store(false)
 	packed := l.stop(10)
@@ -317,11 +323,7 @@ func (l lagTest) stopEstablished() {
 func TestLastMemberReadsAnotherTopic(t *testing.T) {
 	l := newFaultTest(t, 1)
 	l.commit("a", "g", 1, 10)
-	for range 4 { // until the last member has just completed another establishedAfter
-		l.probe(message.DescribeReplicaReply{HighWatermark: 10})
-		l.store(false)
-		l.Passed += establishedAfter / 2
-	}
+	l.run(2 * establishedAfter)
 	for _, running := range []bool{true, true, false} {
 		l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: membership{hasMembers: running, topics: []string{"other"}}})
 		l.probe(message.DescribeReplicaReply{HighWatermark: 10})
@@ -418,19 +420,15 @@ func TestFormerTopicIsNoLoss(t *testing.T) {
 	key := lagKey{"a", "g"}
 	l := newFaultTest(t, 1)
 	l.commit("a", "g", 1, 10)
-	l.probe(message.DescribeReplicaReply{HighWatermark: 10})
-	l.Passed += establishedAfter
-	l.probe(message.DescribeReplicaReply{HighWatermark: 10})
-	l.store(false)
+	l.run(establishedAfter)
 	for _, m := range []membership{
 		{hasMembers: true, topics: []string{"other"}},
-		{hasMembers: true, topics: []string{"other"}}, // an hour later
-		{topics: []string{"other"}},                   // a deployment
-		{},                                            // on another coordinator
-		{hasMembers: true, joining: true},             // its first rebalance
+		{topics: []string{"other"}},       // a deployment
+		{},                                // on another coordinator
+		{hasMembers: true, joining: true}, // its first rebalance
 	} {
 		l.Hand(l.monitor, &membersChanged{Key: key, membership: m})
-		l.Passed += establishedAfter
+		l.run(establishedAfter)
 		l.probe(l.expiredTo(1010))
 		if got := l.store(false); got != 0 {
 			t.Fatalf("%+v: %d records are counted", m, got)
@@ -438,19 +436,43 @@ func TestFormerTopicIsNoLoss(t *testing.T) {
 	}
 }
 
-func TestShortRunsEstablishNoGroup(t *testing.T) {
+// TestScheduledJob has runs that all fall between two measurements.
+func TestScheduledJob(t *testing.T) {
 	key := lagKey{"a", "g"}
-	l := newFaultTest(t, 1)
-	l.commit("a", "g", 1, 10)
-	for range 3 {
-		for _, running := range []bool{true, true, false} {
-			l.Hand(l.monitor, &membersChanged{Key: key, membership: membership{hasMembers: running, topics: []string{"t"}}})
-			l.probe(message.DescribeReplicaReply{HighWatermark: 10})
+	for name, c := range map[string]struct {
+		every  time.Duration
+		runs   int      // until it is established
+		topics []string // of its runs, in turn; none if it does not join
+		moves  bool     // to another coordinator after each run but the first
+	}{
+		"every ten minutes":     {every: 10 * time.Minute, runs: 9, topics: []string{"t"}},
+		"nightly":               {every: 24 * time.Hour, runs: 5, topics: []string{"t"}},
+		"on changing nodes":     {every: 24 * time.Hour, runs: 5, topics: []string{"t"}, moves: true},
+		"without joining":       {every: time.Hour, runs: 5},
+		"two jobs in one group": {every: time.Hour, runs: 9, topics: []string{"t", "other"}},
+	} {
+		l := newFaultTest(t, 1)
+		l.stop(0)
+		for run := 1; run <= 3*c.runs; run++ {
+			l.commit("a", "g", 1, int64(run))
+			if len(c.topics) > 0 {
+				topics := []string{c.topics[(run-1)%len(c.topics)]}
+				l.Hand(l.monitor, &membersChanged{Key: key, membership: membership{hasMembers: true, topics: topics}})
+				l.Hand(l.monitor, &membersChanged{Key: key, membership: membership{topics: topics}})
+			}
+			for range 2 {
+				l.run(0)
+				l.Passed += c.every / 2
+			}
+			counts := l.Node.View.Image().ExpiredUnread.Of("g")
+			established := len(counts) > 0 && counts[0].Established
+			if established != (run >= c.runs) || (run == 1 && len(counts) > 0) {
+				t.Fatalf("%s, run %d: %+v", name, run, counts)
+			}
+			if c.moves && run > 1 {
+				l.Hand(l.monitor, &offsetsGone{Key: key})
+			}
 		}
-		l.Passed += 24 * time.Hour
-	}
-	if len(l.monitor.pendingUpdates) > 0 {
-		t.Errorf("queued: %v", l.monitor.pendingUpdates)
 	}
 }
 

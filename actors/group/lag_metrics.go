@@ -23,6 +23,7 @@ type lagReport struct {
 type groupLag struct {
 	group   *lagGroup // only id and gone may be read
 	share   bool      // it has a trend, but no series of lag
+	empty   bool      // it has neither members nor committed offsets
 	members int
 	known   bool // whether records is valid
 	records int64
@@ -71,7 +72,8 @@ func byRank(a, b groupLag) int {
 func (l *lagMonitor) publish() {
 	groups := make([]groupLag, 0, len(l.groups))
 	for _, g := range l.groups {
-		groups = append(groups, groupLag{group: g, share: g.share, members: g.members})
+		empty := g.members == 0 && (g.share || !g.hasOffsets())
+		groups = append(groups, groupLag{group: g, share: g.share, empty: empty, members: g.members})
 	}
 	slices.SortFunc(groups, func(a, b groupLag) int { return cmp.Compare(a.group.id, b.group.id) })
 	groups = slices.CompactFunc(groups, func(a, b groupLag) bool { return a.group.id == b.group.id })
@@ -192,7 +194,7 @@ func (l *lagMonitor) writeMetrics(w io.Writer) {
 			metric.Sample(w, int64(t.age.Round(time.Second)/time.Second), "chronik_group_topic_lag_seconds",
 				"group", id, "topic", t.topic)
 		}
-		if l.node.Config().ExporterMetrics {
+		if l.node.Config().ExporterMetrics && !g.empty {
 			g.writeExporterMetrics(w)
 		}
 	}

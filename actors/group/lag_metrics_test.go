@@ -53,6 +53,17 @@ func TestLagUnderExporterNames(t *testing.T) {
 		`kafka_consumergroup_lag_sum{consumergroup="g",topic="t"} 14`)
 }
 
+func TestEmptyGroupHasNoExporterSeries(t *testing.T) {
+	l := newLagTest(t, 1)
+	l.enableExporter()
+	l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "consumer"}})
+	l.Hand(l.monitor, &membersChanged{Key: lagKey{"b", "share"}, Share: true})
+	l.monitor.publish()
+	if text := l.metrics(); strings.Contains(text, "kafka_consumergroup_members") {
+		t.Error(text)
+	}
+}
+
 func TestLagSeriesAreBounded(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	l := newLagTest(t, 3)

@@ -14,7 +14,7 @@ import (
 // findUncommitted updates the partitions that a group is expected to read, and in which it has no offset.
 func (l *lagMonitor) findUncommitted(im *cluster.Image, g *lagGroup, room *int) {
 	w := g.watch
-	w.commits = w.commits || len(g.offsets) > 0 || g.packed != ""
+	w.commits = w.commits || g.hasOffsets()
 	before := w.uncommitted
 	w.uncommitted = nil
 	committed := l.committedTargets(g)
@@ -75,14 +75,14 @@ func (l *lagMonitor) stoppedWithoutOffset(im *cluster.Image, g *lagGroup) bool {
 }
 
 // updatePosition queues the change that brings the stored position in a partition up to date.
-func (l *lagMonitor) updatePosition(w *lagWatch, count cluster.UnreadCount, p *lagPartition, reading bool) {
+func (l *lagMonitor) updatePosition(w *lagWatch, count cluster.UnreadCount, p *lagPartition, used bool) {
 	update := cluster.UnreadUpdate{Group: count.Group, StoredAs: count.StoredAs, Partition: p.partition}
 	first, uncommitted := w.uncommitted[p]
 	switch _, stored := count.Positions[p.partition]; {
 	case stored && !uncommitted:
 		update.Kind = cluster.UnreadCommitted
 		l.queue(update)
-	case !stored && uncommitted && first >= 0 && count.Established && reading:
+	case !stored && uncommitted && first >= 0 && count.Established && used:
 		update.Kind, update.To = cluster.UnreadPosition, first
 		l.queue(update)
 	}

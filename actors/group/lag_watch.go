@@ -37,6 +37,7 @@ type lagWatch struct {
 	lastMemberless time.Duration // the last such commit; 0 if none
 	commitInterval time.Duration // the longest time between its commits without members; 0 until it advances that way
 	commits        bool          // it has had offsets; some applications never commit
+	used           bool          // it has had stable members or commits since the last measurement
 	joins          []time.Duration
 	stops          []time.Duration // the last times at which the group became empty, at most lag.ManyJoins
 
@@ -113,6 +114,7 @@ func (l *lagMonitor) setMembers(m *membersChanged) {
 		w.stops = append(w.stops[max(len(w.stops)+1-lag.ManyJoins, 0):], w.active)
 	}
 	w.membership = m.membership
+	w.used = w.used || (m.hasMembers && !m.joining)
 	w.inUseUntil, w.lastMemberless, w.commitInterval = 0, 0, 0
 	for range m.Joins {
 		w.joins = append(w.joins[max(len(w.joins)+1-maxJoins, 0):], w.active)
@@ -134,7 +136,7 @@ func (l *lagMonitor) noteCommit(g *lagGroup, moves []offsetMove) {
 	}
 	w := g.watch
 	if !g.share { // a share group's offsets are polled, which is no use of the group
-		w.active = now
+		w.active, w.used = now, true
 		if !w.hasMembers && !w.noteMemberlessCommit(moves, now) {
 			return
 		}
@@ -265,7 +267,7 @@ func (l *lagMonitor) unwatch(g *lagGroup) {
 			l.release(p)
 		}
 	}
-	g.watch, g.wasReading = nil, false
+	g.watch = nil
 	if g.share {
 		l.releaseAll(g)
 	}
@@ -345,6 +347,8 @@ func (l *lagMonitor) endMeasurement(g *lagGroup, now time.Duration) {
 		}
 		w.stalls[p] = s
 	}
+	topics := l.node.View.Image().Topics
+	maps.DeleteFunc(w.consumed, func(topic string, _ *consumption) bool { return topics[topic] == nil })
 	for _, c := range w.consumed {
 		c.sample(now)
 	}
@@ -379,7 +383,7 @@ func (l *lagMonitor) describeProgress(g *lagGroup, now time.Duration, reply *mes
 		}
 		return w.joinsSince(t)
 	}
-	if len(g.offsets) == 0 && g.packed == "" && !g.share {
+	if !g.hasOffsets() && !g.share {
 		reply.JoinsWithoutCommit = joinsSince(now - watchFor)
 	}
 	var all []message.PartitionProgress

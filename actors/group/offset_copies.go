@@ -123,10 +123,10 @@ func (s *offsetStore) copiedRecords(topics []kmsg.OffsetCommitRequestTopic, mirr
 	l := s.limits()
 	now, refresh := l.expiry.Stamp(s.now).UnixMilli(), l.retention.Milliseconds()/8
 	for _, t := range topics {
-		stored, known := l.topics.StoredAs(t.TopicID), s.accountedIn(&l, t.Topic)
+		stored, accounted := l.topics.StoredAs(t.TopicID), s.accountedIn(&l, t.Topic)
 		for _, p := range t.Partitions {
 			v := committed{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Copied: true, CommittedAt: now, ExpireAt: noExpiry, TopicID: stored,
-				Accounted: known}
+				Accounted: accounted}
 			if p.Metadata != nil {
 				v.Metadata = *p.Metadata
 			}

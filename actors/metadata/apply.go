@@ -95,7 +95,7 @@ func apply(d *cluster.Image, r *record) {
 	case r.OffsetReset != nil:
 		d.OffsetResets = d.OffsetResets.With(*r.OffsetReset)
 	case r.Unread != nil:
-		d.ExpiredUnread = d.ExpiredUnread.With(*r.Unread)
+		d.ExpiredUnread = d.ExpiredUnread.HeldBy(d).With(*r.Unread)
 	case r.Revocations != nil:
 		d.Revocations = d.Revocations.With(r.Revocations)
 	case r.Producers != nil:

@@ -111,7 +111,7 @@ groups:
           severity: warning
         annotations:
           summary: "The offsets of group {{ $labels.group }} will soon expire, with unread records in {{ $labels.topic }}"
-          description: Its consumers would then start by auto.offset.reset. Start them now. If the group has stopped for good, delete it or run chronik-server group acknowledge.
+          description: Start its consumers now; without offsets, they may skip the unread records. If the group has stopped for good, delete it or run chronik-server group acknowledge.
       - alert: ChronikPartitionsUnassigned
         expr: chronik_group_topic_unassigned_partitions > 0
         for: 10m
@@ -144,6 +144,14 @@ groups:
         annotations:
           summary: "The lag of group {{ $labels.group }} on {{ $labels.topic }} is unknown"
           description: ChronikConsumerLag cannot fire meanwhile. Run chronik-server cluster doctor.
+      - alert: ChronikGroupAlertsIncomplete
+        expr: chronik_metrics_omitted{kind=~"group_expired|group_fault"} > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot track the unread records of all groups"
+          description: Some groups may miss records without an alert. Delete the groups that are no longer used.
       - alert: ChronikRESTOutcomeUnknown
         expr: increase(chronik_rest_proxy_records_total{outcome="unknown"}[15m]) > 0
         labels:
