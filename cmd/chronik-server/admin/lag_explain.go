@@ -208,12 +208,20 @@ func (svc *GroupService) findUnassigned(ctx context.Context, d *GroupDescription
 			}
 		}
 	}
+	complete = true
+	if len(d.Members) == 0 { // only the coordinator knows a stopped group's topics without offsets
+		facts, err := svc.coordinatorFacts(ctx, d.Group)
+		complete = err == nil
+		for _, p := range facts.Progress {
+			visible[p.Topic] = true
+		}
+	}
 	maps.DeleteFunc(visible, func(_ string, ok bool) bool { return !ok })
 	if len(visible) == 0 {
-		return list(found), true
+		return list(found), complete
 	}
 	m, err := svc.client.Metadata(ctx, sortedKeys(visible)...)
-	complete = err == nil
+	complete = complete && err == nil
 	for _, t := range m.Topics {
 		if len(t.Partitions) == 0 && !errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
 			complete = false
@@ -269,10 +277,9 @@ func (svc *GroupService) Explain(ctx context.Context, d *GroupDescription) {
 	for _, x := range partitions {
 		if x.Offset < 0 {
 			e.addUncommitted(span{start: x.StartOffset, end: x.EndOffset})
-		} else if x.beyondEnd() {
-			e.BeyondEnd++
 		}
 	}
+	e.BeyondEnd = countBeyondEnd(partitions)
 	if slices.ContainsFunc(d.Offsets, func(x PartitionLag) bool { return x.EndOffset < 0 }) {
 		e.markUnavailable()
 	}
@@ -281,6 +288,15 @@ func (svc *GroupService) Explain(ctx context.Context, d *GroupDescription) {
 
 func (x PartitionLag) beyondEnd() bool {
 	return x.EndOffset >= 0 && x.Offset > x.EndOffset && x.DelayMs == 0
+}
+
+func countBeyondEnd(partitions []PartitionLag) (n int64) {
+	for _, x := range partitions {
+		if x.beyondEnd() {
+			n++
+		}
+	}
+	return n
 }
 
 // markUnavailable records that a partition with an offset has not answered, so that a count of 0 proves nothing.
@@ -336,10 +352,9 @@ func (d *GroupDescription) facts(partitions []PartitionLag, nodes *nodeLagFacts)
 			p.Unread = lag.Of(0, x.StartOffset, x.EndOffset)
 		} else {
 			count := nodes.expired[d.Name][x.Topic]
-			countedTo := count.CountedTo[x.Partition]
-			resumed := count.Records > 0 && countedTo > 0 && x.Offset > x.StartOffset
+			resumed := count.Records > 0 && slices.Contains(count.LostIn, x.Partition) && x.Offset > x.StartOffset
 			p.Overtaken = (x.Offset < x.StartOffset || resumed) && x.StartOffset < x.EndOffset && d.Type != "share"
-			p.Deleted = log.Retention.Unexplained(max(x.Offset, countedTo), x.StartOffset)
+			p.Deleted = log.Retention.Unexplained(max(x.Offset, count.CountedTo[x.Partition]), x.StartOffset)
 		}
 		if x.OnlyMarkers {
 			p.Unread = 0
@@ -389,11 +404,17 @@ func (svc *GroupService) nameTransactions(ctx context.Context, partitions []lagc
 
 // LagHistory returns Explanation.History alone.
 func (svc *GroupService) LagHistory(ctx context.Context, g Group) ([]admincall.LagPoint, error) {
+	facts, err := svc.coordinatorFacts(ctx, g)
+	return list(facts.History), err
+}
+
+// coordinatorFacts asks only a group's coordinator. Kafka and older releases have no facts.
+func (svc *GroupService) coordinatorFacts(ctx context.Context, g Group) (admincall.NodeLagFacts, error) {
 	facts, err := extension.Do(ctx, svc.client.toNodeBriefly(g.Coordinator), admincall.LagFacts, admincall.LagFactsRequest{Explain: &g.Name})
 	if errors.Is(err, kerr.UnsupportedVersion) {
 		err = nil
 	}
-	return list(facts.History), err
+	return facts, err
 }
 
 // AcknowledgeExpired resets a group's counts of expired records, and returns them by topic. A stopped group then raises
@@ -404,7 +425,7 @@ func (svc *GroupService) AcknowledgeExpired(ctx context.Context, name string) (m
 		return nil, err
 	}
 	deleted := d.deletedOffsets()
-	nodes := svc.lagFacts(ctx, admincall.LagFactsRequest{Groups: []string{name}, Partitions: partitionsByTopic(deleted)}, d.Coordinator)
+	nodes := svc.lagFacts(ctx, admincall.LagFactsRequest{Groups: []string{name}, Partitions: byTopic(deleted)}, d.Coordinator)
 	counts, total := nodes.expiredOf(name, deleted)
 	if nodes.nodes > 0 && !nodes.counts {
 		return nil, fail(kerr.UnsupportedVersion, "expired records are counted from feature level 8 on; run %s", remedy.Upgrade.With())
@@ -434,7 +455,7 @@ func (svc *GroupService) AcknowledgeExpired(ctx context.Context, name string) (m
 	}
 	// The coordinator comes last, so that its next answer has the result.
 	topics := map[string]bool{}
-	for topic := range counts {
+	for topic := range nodes.expired[name] {
 		topics[topic] = true
 	}
 	for _, x := range d.Offsets {
@@ -454,12 +475,4 @@ func (svc *GroupService) acknowledge(ctx context.Context, node int32, group, top
 		return fmt.Errorf("cannot acknowledge the expired records of topic %q: %w", topic, err)
 	}
 	return nil
-}
-
-func partitionsByTopic(offsets map[TopicPartition]int64) map[string][]int32 {
-	out := map[string][]int32{}
-	for p := range offsets {
-		out[p.Topic] = append(out[p.Topic], p.Partition)
-	}
-	return out
 }

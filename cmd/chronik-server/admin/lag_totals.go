@@ -171,24 +171,27 @@ func (svc *OffsetService) fillBacklogs(ctx context.Context, offsets groupOffsets
 			rows[name].Uncommitted = lag.Unknown
 		}
 		deleted[name] = map[TopicPartition]int64{}
-		var beyondEnd int64
+		var ahead []PartitionLag
 		for p, o := range own {
 			switch log, ok := logs.bounds[p]; {
 			case !ok || log.end < 0 || o.offset < 0:
 			case o.offset < log.start:
 				deleted[name][p], anyDeleted[p] = o.offset, o.offset
 			case o.offset > log.end:
-				beyondEnd++
+				ahead = append(ahead, PartitionLag{TopicPartition: p, Offset: o.offset, EndOffset: log.end})
 			}
 		}
-		rows[name].BeyondEnd = beyondEnd
+		if len(ahead) > 0 {
+			svc.addDelays(ctx, ahead)
+		}
+		rows[name].BeyondEnd = countBeyondEnd(ahead)
 	}
-	req := admincall.LagFactsRequest{Groups: sortedKeys(offsets), Partitions: partitionsByTopic(anyDeleted)}
+	req := admincall.LagFactsRequest{Groups: sortedKeys(offsets), Partitions: byTopic(anyDeleted)}
 	nodes := svc.client.Groups.lagFacts(ctx, req, AllNodes)
 	for name := range offsets {
-		byTopic, total := nodes.expiredOf(name, deleted[name])
+		expired, total := nodes.expiredOf(name, deleted[name])
 		if topic != "" && total >= 0 {
-			total = byTopic[topic]
+			total = expired[topic]
 		}
 		rows[name].Expired = total
 		if incomplete[name] {

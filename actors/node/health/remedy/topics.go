@@ -42,13 +42,13 @@ var (
 	}
 	ResetGroup = Safe{
 		Name:    "reset-group",
-		Command: "group reset {GROUP} --topic {TOPIC} --to-time {TIME}",
-		When:    "A group's offsets are beyond the end of a topic. The command asks.",
+		Command: "group reset {GROUP} --topic {TOPIC}:{PARTITIONS} --to-time {TIME}",
+		When:    "A group's offsets are beyond the end of some partitions.",
 	}
 	ResetToStart = Safe{
 		Name:    "reset-to-start",
 		Command: "group reset {GROUP} --topic {TOPIC}:{PARTITIONS} --to-start",
-		When:    "Consumers would skip retained records. The command asks.",
+		When:    "Consumers would skip retained records.",
 	}
 	SetTopicConfig = Safe{
 		Name:    "set-topic-config",

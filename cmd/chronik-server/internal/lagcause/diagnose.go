@@ -131,6 +131,17 @@ func names(all []*Partition) string {
 	return health.FirstOf(names, 3)
 }
 
+// indexes lists those of the partitions that belong to a topic, as `group reset --topic` takes them.
+func indexes(all []*Partition, topic string) string {
+	own := where(all, func(p *Partition) bool { return p.Topic == topic })
+	slices.SortFunc(own, func(a, b *Partition) int { return cmp.Compare(a.Index, b.Index) })
+	var list []string
+	for _, p := range own {
+		list = append(list, fmt.Sprint(p.Index))
+	}
+	return strings.Join(list, ",")
+}
+
 func unread(all []*Partition) string {
 	var n int64
 	for _, p := range all {
@@ -192,9 +203,10 @@ func (d *diagnosis) beyondEnd() *Finding {
 		return nil
 	}
 	p := beyond[0]
+	reset := remedy.ResetGroup.With(d.Group, p.Topic, indexes(beyond, p.Topic))
 	return found(BeyondEnd, "the group will skip new records: its offset is beyond the end of %s (%d, but the end is %d)",
 		names(beyond), p.Offset, p.End).
-		advise("stop the consumers, then run %s with the time from which they are to read", remedy.ResetGroup.With(d.Group, p.Topic))
+		advise("stop the consumers, then run %s with the time from which they are to read", reset)
 }
 
 func (d *diagnosis) caughtUp() *Finding {
@@ -206,6 +218,10 @@ func (d *diagnosis) caughtUp() *Finding {
 	case len(d.Partitions) == 0:
 		return found(Unknown, "unknown: the group has no offsets or subscriptions in topics that you may describe").
 			advise("if its consumers stopped before their first commit, auto.offset.reset=latest makes them skip what has arrived since")
+	}
+	if emptied := d.all(func(p *Partition) bool { return d.lacksOffset(p) && p.End > 0 }); len(emptied) > 0 {
+		return found(Unknown, "the group has nothing left to read, but no offset in %s: it is unknown whether it read the deleted records",
+			names(emptied)).advise("see whether its consumers commit")
 	}
 	return found(CaughtUp, "the group has nothing left to read")
 }
@@ -248,13 +264,13 @@ func (d *diagnosis) lacksOffset(p *Partition) bool { return p.Offset < 0 && d.Ty
 
 // resetToStart returns the commands that move the group to the start of some partitions, one for each topic.
 func (d *diagnosis) resetToStart(partitions []*Partition) remedy.Advice {
-	byTopic := map[string][]string{}
-	for _, p := range slices.SortedFunc(slices.Values(partitions), func(a, b *Partition) int { return cmp.Compare(a.Index, b.Index) }) {
-		byTopic[p.Topic] = append(byTopic[p.Topic], fmt.Sprint(p.Index))
+	topics := map[string]bool{}
+	for _, p := range partitions {
+		topics[p.Topic] = true
 	}
 	var all remedy.Advice
-	for i, topic := range slices.Sorted(maps.Keys(byTopic)) {
-		reset := remedy.ResetToStart.With(d.Group, topic, strings.Join(byTopic[topic], ","))
+	for i, topic := range slices.Sorted(maps.Keys(topics)) {
+		reset := remedy.ResetToStart.With(d.Group, topic, indexes(partitions, topic))
 		if i == 0 {
 			all = remedy.Advise("%s", reset)
 		} else {
@@ -262,7 +278,7 @@ func (d *diagnosis) resetToStart(partitions []*Partition) remedy.Advice {
 		}
 	}
 	if slices.ContainsFunc(partitions, func(p *Partition) bool { return p.Expiring > 0 }) {
-		return remedy.Advise("%s (first raise the topic's retention, or it may delete them before the group reads them)", all)
+		return remedy.Advise("%s (first raise the topic's retention, or the records may expire before the group reads them)", all)
 	}
 	if slices.ContainsFunc(partitions, d.lacksOffset) {
 		return remedy.Advise("%s (this includes any records from before the group began)", all)
@@ -278,7 +294,7 @@ func (d *diagnosis) recovery() remedy.Advice {
 	if len(overtaken) == 0 {
 		return remedy.Advise(restore)
 	}
-	return remedy.Advise("consumers with auto.offset.reset=latest also skip the retained records: to read those, stop them and run %s; %s",
+	return remedy.Advise("consumers with auto.offset.reset=latest also skip the retained records: to read those records, stop the consumers and run %s; %s",
 		d.resetToStart(overtaken), restore)
 }
 
@@ -370,9 +386,11 @@ func (d *diagnosis) notFetching() *Finding {
 }
 
 func (d *diagnosis) stalled() *Finding {
-	// A single offset may be a transaction marker, which consumers need not commit.
 	limit := stalledFor + d.CommitInterval
-	stuck := where(d.behind, func(p *Partition) bool { return p.Stalled >= limit && p.Offset >= 0 && p.Unread > 1 })
+	stuck := where(d.behind, func(p *Partition) bool {
+		hasRecord := p.Unread > 1 || p.Age > 0 // a single offset of unknown age may be a transaction marker
+		return p.Stalled >= limit && p.Offset >= 0 && hasRecord
+	})
 	if len(stuck) == 0 {
 		return nil
 	}
@@ -390,7 +408,8 @@ func (d *diagnosis) noOffset() *Finding {
 	if !d.lacksOffset(missing[0]) {
 		return f.advise("see whether its consumers fetch; share.auto.offset.reset says where they start")
 	}
-	return f.advise("see whether its consumers commit; with auto.offset.reset=latest, each start skips these records unless you stop them and run %s",
+	return f.advise("see whether its consumers commit; with auto.offset.reset=latest, each start skips these records. "+
+		"To read them, stop the consumers and run %s",
 		d.resetToStart(missing))
 }
 

@@ -80,7 +80,10 @@ func TestDiagnose(t *testing.T) {
 			"group reset g --topic t:0 --to-start"},
 		"hung before a commit": {func(f *Facts, p *Partition) { f.Members[0].Silent, p.Stalled, p.Offset = time.Hour, time.Hour, -1 },
 			"group reset g --topic t:0 --to-start"},
-		"even": {func(f *Facts, p *Partition) { f.Consumed["t"], p.Produced = 10, 10 }, "it does not catch up"},
+		"stuck on one record":     {func(f *Facts, p *Partition) { p.Unread, p.Stalled, f.KeepsUp = 1, time.Hour, []string{"t"} }, "{stalled "},
+		"perhaps a marker":        {func(_ *Facts, p *Partition) { p.Unread, p.Stalled, p.Age = 1, time.Hour, -1 }, "{unknown "},
+		"emptied before a commit": {func(_ *Facts, p *Partition) { p.Offset, p.Unread = -1, 0 }, "unknown whether it read the deleted records"},
+		"even":                    {func(f *Facts, p *Partition) { f.Consumed["t"], p.Produced = 10, 10 }, "it does not catch up"},
 	} {
 		f := Facts{Group: "g", State: "Stable", Measured: true, Members: []Member{{Assigned: 1}}, Consumed: map[string]float64{},
 			Partitions: []Partition{{Topic: "t", Offset: 100, Next: 100, End: 1100, Unread: 1000, Age: time.Minute, Owners: []int{0}, Produced: -1}}}

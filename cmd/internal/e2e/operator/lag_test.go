@@ -77,6 +77,28 @@ var lagCases = []struct {
 			c.consume(c.member(kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd())), 60)
 		}
 	}},
+	{"busy", "--partitions 1", func(c lagCase, _ *e2e.Node) func() {
+		quiet := newLagCase(c.CommandLine, "quiet", "--partitions 1")
+		c.write(0, 1, 0)
+		cl := c.member(kgo.ConsumeTopics(c.name, quiet.name))
+		c.consume(cl, 1)
+		cl.Close()
+		quiet.write(0, 50, 0)
+		return func() { c.says("no_members", "has 50 unread records", "--topic quiet:0 --to-start") }
+	}},
+	{"delayed", "--partitions 1", func(c lagCase, _ *e2e.Node) func() {
+		c.Run("topic alter delayed --config delivery.delay.ms=1h --yes")
+		c.write(0, 5, 0)
+		c.commit(5)
+		return func() {
+			c.says("caught_up")
+			for line := range strings.Lines(c.Run("group list")) {
+				if strings.HasPrefix(line, c.name) && strings.Contains(line, "beyond") {
+					c.Error(line)
+				}
+			}
+		}
+	}},
 	{"orphaned", "--partitions 1", func(c lagCase, _ *e2e.Node) func() {
 		c.write(0, 1, 0)
 		cl := c.member(kgo.ServerSideBalancer(), kgo.Balancers(kgo.StickyBalancer()), kgo.BlockRebalanceOnPoll())
@@ -125,7 +147,7 @@ var lagCases = []struct {
 		c.commit(1)
 		c.commit(99)
 		return func() {
-			why := c.says("beyond_end", "beyond the end of ahead-0 (99, but the end is 5)")
+			why := c.says("beyond_end", "beyond the end of ahead-0 (99, but the end is 5)", "--topic ahead:0 ")
 			c.alarms(n, "beyond_end_partitions", 1, "offset beyond the end in 1 partition of topic ahead")
 			if !why.Findings[0].Remedies[0].Is(remedy.ResetGroup) {
 				c.Errorf("%+v", why)
@@ -133,7 +155,7 @@ var lagCases = []struct {
 			if out := c.Run("group list"); !strings.Contains(out, "an offset beyond the end") {
 				c.Error(out)
 			}
-			c.Run(strings.Join(remedy.ResetGroup.With(c.name, c.name, "1h").Command, " ") + " --yes")
+			c.Run(strings.Join(remedy.ResetGroup.With(c.name, c.name, "0", "1h").Command, " ") + " --yes")
 			c.says("no_members", "5 unread records")
 		}
 	}},
