@@ -104,7 +104,7 @@ func decide(t *testing.T, key, version int16, body []byte) {
 	if err != nil {
 		t.Fatalf("%s v%d: accepted, but %v: %x", Name(key), version, err, body)
 	}
-	if slack := int64(16 << 10); used > cost+slack && !raceEnabled { // other goroutines of the test allocate, too
+	if slack := int64(16 << 10); used > cost+slack && !suite.Race { // other goroutines of the test allocate, too
 		t.Fatalf("%s v%d: decoding %d bytes took %d bytes of memory, estimated %d", Name(key), version, len(body), used, cost)
 	}
 	_ = req
@@ -232,7 +232,7 @@ func TestCostCoversWideArrays(t *testing.T) {
 			}
 			var req kmsg.Request
 			used := allocated(func() { req, err = Decode(key, version, body) })
-			if err != nil || used > cost+16<<10 && !raceEnabled {
+			if err != nil || used > cost+16<<10 && !suite.Race {
 				t.Fatalf("%s v%d: %d bytes decode into %d, estimated %d (%v)", Name(key), version, len(body), used, cost, err)
 			}
 			if again := req.AppendTo(nil); !bytes.Equal(again, body) {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/actortest/suite"
 )
 
 // FuzzRequestFrame: a frame of any API and version, as a stranger may send it, costs at most 50 ms and 16 MiB + 8 times
@@ -29,7 +31,7 @@ func FuzzRequestFrame(f *testing.F) {
 		if !within(t, 50*time.Millisecond, func() { used = allocated(func() { h, req, err = ParseRequest(payload) }) }) {
 			t.Errorf("%s v%d: %d bytes take more than 50 ms", Name(h.Key), h.Version, len(payload))
 		}
-		if limit := Budget(len(payload)); used > limit+1<<20 && !raceEnabled {
+		if limit := Budget(len(payload)); used > limit+1<<20 && !suite.Race {
 			t.Errorf("%s v%d: %d bytes took %d bytes of memory, limit %d", Name(h.Key), h.Version, len(payload), used, limit)
 		}
 		if err != nil {

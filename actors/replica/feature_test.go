@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"chronik/actors/actortest/stage"
+	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/protocol/batch"
@@ -68,6 +69,7 @@ func TestPlainPartitionKeepsNoFeature(t *testing.T) {
 }
 
 func TestViewCostsNoAllocation(t *testing.T) {
+	suite.CountsAllocations(t)
 	l := newSoleLeader(t, tieredConfigs)
 	l.log.segments = []segment.SegmentInfo{{}}
 	l.handle(&message.SegmentDamaged{Damage: &wal.CorruptionError{File: l.log.segments[0].File()}})
@@ -82,6 +84,7 @@ func TestViewCostsNoAllocation(t *testing.T) {
 }
 
 func TestTieringCostsNoAllocation(t *testing.T) {
+	suite.CountsAllocations(t)
 	plain, tiered := newSoleLeader(t, nil), newSoleLeader(t, tieredConfigs)
 	perAppend := func(l soleLeader) float64 {
 		raw := batch.Build(batch.Params{}, []batch.Record{{}})

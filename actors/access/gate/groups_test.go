@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"testing"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
@@ -82,7 +83,7 @@ func TestGroupsAreDecidedWithoutAllocating(t *testing.T) {
 				t.Error("denied")
 			}
 		})
-		if allocations > 0 {
+		if allocations > 0 && !suite.Race {
 			t.Errorf("%+v: %v allocations", claim, allocations)
 		}
 	}

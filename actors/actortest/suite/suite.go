@@ -67,6 +67,14 @@ func Alone(t *testing.T) {
 	})
 }
 
+// CountsAllocations skips a test under the race detector; see Race.
+func CountsAllocations(t testing.TB) {
+	t.Helper()
+	if Race {
+		t.Skip("builds with the race detector allocate more")
+	}
+}
+
 func parse(value string) ([]Name, error) {
 	switch strings.TrimSpace(value) {
 	case "":
