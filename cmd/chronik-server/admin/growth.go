@@ -3,9 +3,12 @@ package admin
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"chronik/protocol/acl"
 	"chronik/protocol/extension"
 )
 
@@ -14,7 +17,7 @@ type Growth struct {
 	PartitionCount int `json:"partition_count"`
 	// ReadFromStart is true if groups with offsets in the topic get offset 0 in the new partitions.
 	ReadFromStart bool `json:"read_from_start"`
-	// Warning is set otherwise.
+	// Warning is set otherwise, and if the growth may stop a Kafka Streams application.
 	Warning string `json:"warning,omitempty"`
 }
 
@@ -60,7 +63,38 @@ func (svc *TopicService) createPartitions(ctx context.Context, name string, tota
 	if err := responseError(result.ErrorCode, result.ErrorMessage); err != nil {
 		return Growth{}, err
 	}
-	return GrowthOf(result, total), nil
+	growth := GrowthOf(result, total)
+	if warning := svc.streamsWarning(ctx, name); warning != "" {
+		growth.Warning = strings.TrimPrefix(growth.Warning+". "+warning, ". ")
+	}
+	return growth, nil
+}
+
+// streamsWarning names the Kafka Streams applications with internal topics that have offsets in a topic, as far as the user can
+// see them. Streams sizes these topics by its input, and refuses to run if they no longer match.
+func (svc *TopicService) streamsWarning(ctx context.Context, topic string) string {
+	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
+	defer cancel()
+	internal, _ := svc.Names(ctx) // a hint must not fail the growth
+	internal = slices.DeleteFunc(internal, func(name string) bool {
+		return !strings.HasSuffix(name, "-repartition") && !strings.HasSuffix(name, "-changelog")
+	})
+	if len(internal) == 0 {
+		return ""
+	}
+	groups, _ := svc.client.Groups.List(ctx)
+	groups = slices.DeleteFunc(groups, func(g Group) bool {
+		i, _ := slices.BinarySearch(internal, g.Name+"-")
+		return i == len(internal) || !strings.HasPrefix(internal[i], g.Name+"-")
+	})
+	offsets, _ := svc.client.Offsets.committedByGroup(ctx, svc.client.Groups.permitted(ctx, acl.Describe, groups...))
+	applications := slices.DeleteFunc(sortedKeys(offsets), func(group string) bool { return byTopic(offsets[group])[topic] == nil })
+	if len(applications) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("Kafka Streams applications fail when their internal topics no longer match their input: %s. "+
+		"Stop each, run kafka-streams-application-reset.sh with --input-topics, and delete its state directories; "+
+		"it then rebuilds its state from the retained records", strings.Join(applications, ", "))
 }
 
 // GrowthOf returns the outcome of a GrowRequest that succeeded.

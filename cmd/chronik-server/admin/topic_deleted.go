@@ -70,7 +70,8 @@ func (svc *TopicService) checkUnread(ctx context.Context, name string) error {
 	}
 	if len(readers) > 0 {
 		return fail(ErrInvalid, "cannot replace topic %q while groups are reading it: %s; stop their consumers first, "+
-			"or they would overwrite their restored offsets", name, strings.Join(readers, ", "))
+			"or they would overwrite their restored offsets", name, strings.Join(readers, ", "),
+			"if you create a topic again, restart its consumers before you write to it, or they may skip its first records")
 	}
 	return nil
 }

@@ -72,7 +72,7 @@ func Topic() command.Command {
 			{
 				Name: "add-partitions", Args: "NAME N", Run: addPartitions, Complete: command.TopicNames,
 				Spellings: addPartitionsSpellings,
-				Summary:   "add N partitions; keys then map to other partitions",
+				Summary:   "add N partitions; keys then map to other partitions, and stateful Streams applications need a reset",
 				Example:   "orders 2",
 			},
 			{
@@ -313,7 +313,8 @@ func addPartitions(r *command.Run) error {
 	}
 	if growth.Warning != "" {
 		r.Note("warning: %s", growth.Warning)
-	} else {
+	}
+	if growth.ReadFromStart {
 		r.Note("groups that read the topic or have offsets in it start the new partitions at offset 0")
 	}
 	return r.Show(struct {
