@@ -56,7 +56,8 @@ func expiredCounts(c *Call, groups []string, filter *visibility) (out []admincal
 	for _, group := range slices.Compact(slices.Sorted(slices.Values(groups))) {
 		for _, x := range im.ExpiredUnread.Of(group) {
 			if t := im.Stored(x.StoredAs); t != nil && filter.allows(describeGroup, group) && filter.allows(describeTopic, t.Name) {
-				out = append(out, admincall.ExpiredCount{Group: group, Topic: t.Name, Records: x.Shown(now), LostIn: x.LostIn, CountedTo: x.CountedTo})
+				out = append(out, admincall.ExpiredCount{Group: group, Topic: t.Name, Records: x.Shown(now), Discarded: x.ShownDiscarded(now),
+					LostIn: x.LostIn, CountedTo: x.CountedTo})
 			}
 		}
 	}

@@ -29,6 +29,9 @@ type UnreadCount struct {
 	LostIn []int32 `json:"LostIn,omitempty"`
 	// CountedTo has, by partition, the offset below which nothing is counted again.
 	CountedTo map[int32]int64 `json:"CountedTo,omitempty"`
+	// Discarded counts a share group's records that reached the delivery limit, since the last acknowledgement.
+	Discarded   int64           `json:"Discarded,omitempty"`
+	DiscardedAt kafka.Timestamp `json:"DiscardedAt,omitempty"`
 	// Positions has, for partitions without an offset, the first one that the group should read. It is empty unless Established.
 	Positions map[int32]int64 `json:"Positions,omitempty"`
 	// Established is set once the group has read the topic for so long that its stop is worth an alarm.
@@ -40,25 +43,32 @@ type UnreadCount struct {
 }
 
 // Shown returns Records, or 0 if the count has aged out.
-func (c *UnreadCount) Shown(now kafka.Timestamp) int64 {
-	if int64(now-c.At) > UnreadShownFor.Milliseconds() {
+func (c *UnreadCount) Shown(now kafka.Timestamp) int64 { return unlessAged(c.Records, c.At, now) }
+
+// ShownDiscarded is like Shown, for Discarded.
+func (c *UnreadCount) ShownDiscarded(now kafka.Timestamp) int64 {
+	return unlessAged(c.Discarded, c.DiscardedAt, now)
+}
+
+func unlessAged(records int64, at, now kafka.Timestamp) int64 {
+	if int64(now-at) > UnreadShownFor.Milliseconds() {
 		return 0
 	}
-	return c.Records
+	return records
 }
 
 func (c *UnreadCount) size() int {
 	entries := len(c.CountedTo) + len(c.Positions)
 	if entries == 0 {
-		return 130 + len(c.Group)
+		return 140 + len(c.Group)
 	}
-	return 230 + len(c.Group) + 24*entries + 4*len(c.LostIn)
+	return 240 + len(c.Group) + 24*entries + 4*len(c.LostIn)
 }
 
 // priority orders counts for eviction. Dropping one of priority 0 loses no alarm.
 func (c *UnreadCount) priority(now kafka.Timestamp) int64 {
 	switch {
-	case c.Shown(now) > 0:
+	case c.Shown(now) > 0 || c.ShownDiscarded(now) > 0:
 		return 2
 	case c.Established:
 		return 1
@@ -78,6 +88,7 @@ type UnreadKind string
 // The kinds of UnreadUpdate.
 const (
 	UnreadLost         UnreadKind = "lost"          // the offsets [From, To) expired before the group had committed them
+	UnreadDiscarded    UnreadKind = "discarded"     // adds To to UnreadCount.Discarded
 	UnreadAcknowledged UnreadKind = "acknowledged"  // resets the count; offsets below To are never counted
 	UnreadSampled      UnreadKind = "sampled"       // sets UnreadCount.Samples to To
 	UnreadEstablished  UnreadKind = "established"   // sets UnreadCount.Established
@@ -137,7 +148,7 @@ func (all ExpiredUnread) HeldBy(im *Image) ExpiredUnread {
 	return slices.DeleteFunc(slices.Clone(all), gone)
 }
 
-// With applies a change. No offset is counted twice, so a change may be repeated.
+// With applies a change. Repeating it counts no expired record twice; Discarded is an upper bound.
 func (all ExpiredUnread) With(change UnreadChange) ExpiredUnread {
 	next := slices.Clone(all)
 	var copied *UnreadCount // the count whose maps this change already owns
@@ -168,9 +179,11 @@ func (c *UnreadCount) apply(u UnreadUpdate, now kafka.Timestamp) {
 			c.addLoss(u.Partition, added, now)
 		}
 		c.countTo(u)
+	case UnreadDiscarded:
+		c.Discarded, c.DiscardedAt = c.ShownDiscarded(now)+u.To, now
 	case UnreadAcknowledged:
 		c.Records, c.AcknowledgedAt = 0, now
-		c.LostIn = nil
+		c.Discarded, c.LostIn = 0, nil
 		c.countTo(u)
 	case UnreadSampled:
 		c.Samples, c.SampledAt = u.To, now

@@ -45,6 +45,7 @@ type lagMonitor struct {
 	// See lag_watch.go and lag_faults.go.
 	memberless     int                           // watched groups without members
 	pendingUpdates map[cluster.UnreadUpdate]bool // not stored in the metadata yet
+	discarded      map[discardKey]lag.Discarded  // not in pendingUpdates yet
 	storing        ask.Handle
 	faults         atomic.Pointer[faultReport] // read by /metrics
 }
@@ -95,7 +96,7 @@ type lagPartition struct {
 
 func newLagMonitor(node *actors.Node) *lagMonitor {
 	l := &lagMonitor{node: node, groups: map[lagKey]*lagGroup{}, partitions: map[lagTarget]*lagPartition{},
-		pendingUpdates: map[cluster.UnreadUpdate]bool{}, box: node.NewBox()}
+		pendingUpdates: map[cluster.UnreadUpdate]bool{}, discarded: map[discardKey]lag.Discarded{}, box: node.NewBox()}
 	l.published.Store(&lagReport{})
 	l.faults.Store(&faultReport{})
 	node.Metrics.RegisterMetricsWriter(l.writeMetrics)
@@ -117,6 +118,9 @@ func (l *lagMonitor) Receive(ctx actor.Context) {
 		l.arm()
 	case *membersChanged:
 		l.setMembers(m)
+		l.arm()
+	case *message.RecordsDiscarded:
+		l.noteDiscarded(m)
 		l.arm()
 	case *message.ExpiredAcknowledged:
 		l.announceFaults()
@@ -147,7 +151,7 @@ func (l *lagMonitor) topicInUse(topic string) bool {
 }
 
 func (l *lagMonitor) arm() {
-	if !l.timer.Pending() && len(l.groups)+len(l.pendingUpdates) > 0 {
+	if !l.timer.Pending() && len(l.groups)+len(l.pendingUpdates)+len(l.discarded) > 0 {
 		l.timer = l.box.After(lagEvery, func() {
 			l.measure()
 			l.arm()

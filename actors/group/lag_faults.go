@@ -37,6 +37,7 @@ type faultKind int
 
 const (
 	faultExpired faultKind = iota
+	faultDiscarded
 	faultExpiring
 	faultUnassigned
 	faultUncommitted
@@ -52,6 +53,8 @@ var faultKinds = [...]struct {
 }{
 	faultExpired: {health.GroupRecordsExpired, "chronik_group_topic_expired_records", "record",
 		"group %q: up to %s of topic %s expired unread"},
+	faultDiscarded: {health.GroupRecordsDiscarded, "chronik_group_topic_discarded_records", "record",
+		"share group %q: up to %s of topic %s discarded at the delivery limit"},
 	faultExpiring: {health.GroupNearRetention, "chronik_group_topic_expiring_records", "unread record",
 		"group %q: retention will soon delete up to %s of topic %s"},
 	faultUnassigned: {health.GroupUnassigned, "chronik_group_topic_unassigned_partitions", "partition",
@@ -96,11 +99,13 @@ func (l *lagMonitor) findFaults() {
 			g.faults = l.groupFaults(im, g, now)
 		}
 	}
+	l.queueDiscarded(im)
 	l.storeExpired()
 	l.announceFaults()
 }
 
-// groupFaults returns all faults of a group that is in use. Of a stopped group, it returns only those about retention.
+// groupFaults returns all faults of a group that is in use. Of a stopped group, it returns those about retention
+// and missing offsets.
 func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Duration) map[faultKey]int64 {
 	w := g.watch
 	if w == nil {
@@ -150,6 +155,8 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 		}
 		if reading {
 			w.partitionFaults(p, offset, now, func(k faultKind) { faults[faultKey{k, g.id, p.topic}]++ })
+		} else if w.ranWithoutCommit(p, offset, w.active) { // a job that may skip these records at each start
+			faults[faultKey{faultUncommitted, g.id, p.topic}]++
 		}
 	}
 	return faults
@@ -192,15 +199,22 @@ func (w *lagWatch) partitionFaults(p *lagPartition, offset int64, now time.Durat
 	if jumps := w.jumps[p]; len(jumps) > 0 {
 		lasting = jumps[0].from > int64(p.high)
 	}
-	_, uncommitted := w.uncommitted[p]
 	switch unread := p.position(offset) < p.end; {
 	case unread && w.unassigned(p.topicPartition):
 		report(faultUnassigned)
-	case unread && uncommitted && stalled && now-s.since >= uncommittedFor:
+	case w.ranWithoutCommit(p, offset, now):
 		report(faultUncommitted)
 	case offset > int64(p.high) && lasting:
 		report(faultBeyondEnd)
 	}
+}
+
+// ranWithoutCommit reports whether a partition without an offset had had new records for uncommittedFor when the group last ran.
+func (w *lagWatch) ranWithoutCommit(p *lagPartition, position int64, ranAt time.Duration) bool {
+	_, uncommitted := w.uncommitted[p]
+	s, stalled := w.stalls[p]
+	unread := p.known && p.position(position) < p.end
+	return uncommitted && unread && stalled && ranAt-s.since >= uncommittedFor
 }
 
 func (l *lagMonitor) queue(r cluster.UnreadUpdate) {
@@ -212,6 +226,7 @@ func (l *lagMonitor) queue(r cluster.UnreadUpdate) {
 // forgetCounts removes the counts of a deleted group, so that a later group of its name does not inherit them.
 func (l *lagMonitor) forgetCounts(group string) {
 	maps.DeleteFunc(l.pendingUpdates, func(r cluster.UnreadUpdate, _ bool) bool { return r.Group == group })
+	maps.DeleteFunc(l.discarded, func(k discardKey, _ lag.Discarded) bool { return k.group == group })
 	if len(l.node.View.Image().ExpiredUnread.Of(group)) > 0 {
 		l.queue(cluster.UnreadUpdate{Kind: cluster.UnreadGroupDeleted, Group: group})
 		l.storeExpired()
@@ -247,8 +262,12 @@ func (l *lagMonitor) announceFaults() {
 	for _, g := range l.groups {
 		maps.Copy(all, g.faults) // an old and a new shard may both have the group
 		for _, c := range im.ExpiredUnread.Of(g.id) {
-			if t := im.Stored(c.StoredAs); t != nil && c.Shown(now) > 0 {
+			t := im.Stored(c.StoredAs)
+			if t != nil && c.Shown(now) > 0 {
 				all[faultKey{faultExpired, g.id, t.Name}] = c.Records
+			}
+			if t != nil && c.ShownDiscarded(now) > 0 {
+				all[faultKey{faultDiscarded, g.id, t.Name}] = c.Discarded
 			}
 		}
 	}

@@ -43,13 +43,23 @@ func (l *lagMonitor) findUncommitted(im *cluster.Image, g *lagGroup, room *int) 
 		}
 		for i := range int32(len(t.Partitions)) {
 			if at := (lagTarget{topicPartition{name, i}, t.StoredAs()}); w.commits || w.unassigned(at.topicPartition) {
-				add(at, -1)
+				add(at, w.firstPosition(im, t, i))
 			}
 		}
 	}
 	for p := range before {
 		l.release(p)
 	}
+	w.nextGroup = im.NextGroup
+}
+
+// firstPosition returns 0 for a partition that was created empty since the last measurement, and otherwise -1.
+func (w *lagWatch) firstPosition(im *cluster.Image, t *cluster.Topic, partition int32) int64 {
+	created := w.nextGroup != 0 && t.Partitions[partition].Group >= w.nextGroup
+	if created && !(grownTopics{im}).prefilled(t.Name) {
+		return 0
+	}
+	return -1
 }
 
 // storedPositions yields a group's stored positions, in order.

@@ -14,6 +14,7 @@ import (
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/lag"
+	"chronik/wal"
 )
 
 const (
@@ -46,6 +47,7 @@ type lagWatch struct {
 	// uncommitted has the subscribed partitions without an offset. The value is the first offset that the group should
 	// have read, or -1 until the partition is measured.
 	uncommitted map[*lagPartition]int64
+	nextGroup   wal.GroupID // Image.NextGroup at the last measurement; 0 before the first
 
 	consumed map[string]*consumption        // by topic
 	late     map[*lagPartition]*consumption // from a late commit until the partition keeps up
@@ -113,7 +115,11 @@ func (l *lagMonitor) setMembers(m *membersChanged) {
 	if w.hasMembers && !m.hasMembers {
 		w.stops = append(w.stops[max(len(w.stops)+1-lag.ManyJoins, 0):], w.active)
 	}
+	last := w.topics
 	w.membership = m.membership
+	if m.topics == nil && (m.joining || !m.hasMembers) { // a group that was idle has forgotten its subscriptions
+		w.topics = last
+	}
 	w.used = w.used || (m.hasMembers && !m.joining)
 	w.inUseUntil, w.lastMemberless, w.commitInterval = 0, 0, 0
 	for range m.Joins {

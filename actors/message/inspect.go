@@ -1,6 +1,11 @@
 package message
 
-import "time"
+import (
+	"time"
+
+	"chronik/protocol/lag"
+	"chronik/wal"
+)
 
 // Inspect asks a node's inspector for what Kafka's API cannot tell. The console defines query and answer.
 type Inspect struct {
@@ -75,6 +80,13 @@ type PartitionProgress struct {
 
 // ExpiredAcknowledged tells the lag monitor that counts of expired records have been reset.
 type ExpiredAcknowledged struct{}
+
+// RecordsDiscarded tells the lag monitor that a share-partition has archived records at the delivery limit.
+type RecordsDiscarded struct {
+	Group string
+	Log   wal.GroupID
+	lag.Discarded
+}
 
 // LagSample is a group's lag some time ago.
 type LagSample struct {

@@ -113,6 +113,7 @@ func (p *partition) Receive(ctx actor.Context) {
 		p.box.Close()
 		return
 	}
+	p.reportDiscarded(ctx)
 	p.maybeIdle(ctx)
 	p.arm(ctx)
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
+
 	"chronik/actors/ask"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
@@ -33,4 +35,16 @@ func (p *partition) countExpired(from int64) {
 			}
 		})
 	})
+}
+
+// reportDiscarded passes the records that the delivery limit has archived to the lag monitor.
+func (p *partition) reportDiscarded(ctx actor.Context) {
+	monitor := p.node.LagMonitor.Load()
+	if p.w == nil || monitor == nil {
+		return
+	}
+	discarded := p.w.TakeDiscarded()
+	if discarded.Records > 0 {
+		ctx.Send(monitor, &message.RecordsDiscarded{Group: p.at.Group, Log: p.at.Log, Discarded: discarded})
+	}
 }

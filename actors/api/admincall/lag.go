@@ -56,6 +56,8 @@ type ExpiredCount struct {
 	Group   string `json:"group"`
 	Topic   string `json:"topic"`
 	Records int64  `json:"records"`
+	// Discarded counts the records that a share group gave up at its delivery limit.
+	Discarded int64 `json:"discarded,omitempty"`
 	// LostIn has the partitions of Records.
 	LostIn []int32 `json:"lost_in,omitempty"`
 	// CountedTo has, by partition, the offset below which records are part of Records, or were acknowledged.

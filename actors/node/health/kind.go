@@ -101,6 +101,7 @@ const (
 	NodeNotJoined
 	KafkaSetupIgnored
 	GroupRecordsExpired
+	GroupRecordsDiscarded
 	GroupNearRetention
 	GroupUnassigned
 	GroupUncommitted
@@ -192,13 +193,14 @@ var kinds = [kindCount]KindInfo{
 	NodeNotJoined:     {"node_not_joined", "nodes", Warning, "A configured voter, or a node with --join, has never joined the cluster."},
 	KafkaSetupIgnored: {"kafka_setup_ignored", "settings", Warning, "The node ignores a volume on which Kafka would keep its data."},
 
-	GroupRecordsExpired:  {"group_records_expired", "groups", Warning, "Retention has deleted records that a group had not read."},
-	GroupNearRetention:   {"group_near_retention", "groups", Warning, "Retention will soon delete records that a group has not read."},
-	GroupUnassigned:      {"group_unassigned", "groups", Warning, "A subscribed partition has unread records, but no consumer."},
-	GroupUncommitted:     {"group_uncommitted", "groups", Warning, "A subscribed partition has new records, but no offset."},
-	GroupBeyondEnd:       {"group_beyond_end", "groups", Warning, "A group's offset is beyond the end of its partition."},
-	GroupLagUnknown:      {"group_lag_unknown", "groups", Warning, "A partition that a group reads does not answer."},
-	GroupOffsetsExpiring: {"group_offsets_expiring", "groups", Warning, "The offsets of a stopped group with unread records will soon expire."},
+	GroupRecordsExpired:   {"group_records_expired", "groups", Warning, "Retention has deleted records that a group had not read."},
+	GroupRecordsDiscarded: {"group_records_discarded", "groups", Warning, "A share group has discarded records at its delivery limit."},
+	GroupNearRetention:    {"group_near_retention", "groups", Warning, "Retention will soon delete records that a group has not read."},
+	GroupUnassigned:       {"group_unassigned", "groups", Warning, "A subscribed partition has unread records, but no consumer."},
+	GroupUncommitted:      {"group_uncommitted", "groups", Warning, "A subscribed partition has new records, but no offset."},
+	GroupBeyondEnd:        {"group_beyond_end", "groups", Warning, "A group's offset is beyond the end of its partition."},
+	GroupLagUnknown:       {"group_lag_unknown", "groups", Warning, "A partition that a group reads does not answer."},
+	GroupOffsetsExpiring:  {"group_offsets_expiring", "groups", Warning, "The offsets of a stopped group with unread records will soon expire."},
 
 	GroupsClaimMissing: {"groups_claim_missing", "settings", Warning, "No node reads the groups of tokens, so each Deny for a group applies to all OAuth logins."},
 

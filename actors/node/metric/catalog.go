@@ -113,6 +113,7 @@ var catalog = []section{
 			"Estimated age of the oldest record that the group has not committed."},
 		{"chronik_group_topic_behind_log_start_records", Gauge, "group, topic", "Offsets from the committed one onward that retention has deleted, also for unused groups."},
 		{"chronik_group_topic_expired_records", Gauge, "group, topic", "Offsets that retention deleted unread."},
+		{"chronik_group_topic_discarded_records", Gauge, "group, topic", "Records that a share group discarded at its delivery limit."},
 		{"chronik_group_topic_expiring_records", Gauge, "group, topic", "Unread offsets that retention deletes soon."},
 		{"chronik_group_topic_offset_expiring_partitions", Gauge, "group, topic", "Partitions with unread records whose offsets expire soon."},
 		{"chronik_group_topic_unassigned_partitions", Gauge, "group, topic", "Partitions with unread records and no consumer."},

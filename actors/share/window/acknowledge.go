@@ -121,6 +121,7 @@ func (w *Window) acknowledge(member string, a Ack, renew bool, until time.Time) 
 			default:
 				r.op, r.next = w.ops, w.after(r, a.Types[i])
 				r.rejected = r.next == Archiving && a.Types[i] == TypeReject
+				r.discards = r.next == Archived && a.Types[i] == TypeRelease
 				changed = append(changed, Batch{r.First, r.Last, r.next, r.Deliveries})
 			}
 		})
@@ -155,6 +156,9 @@ func (w *Window) Commit(op uint64, now time.Time) {
 		if r := &w.runs[i]; r.op != 0 && r.op <= op {
 			r.State, r.member, r.until, r.op, r.next = r.next, "", time.Time{}, 0, 0
 			w.startWait(r, now)
+			if r.discards {
+				w.discard(r)
+			}
 		}
 	}
 	w.tidy()
@@ -165,6 +169,7 @@ func (w *Window) Rollback(op uint64) {
 	for i := range w.runs {
 		if r := &w.runs[i]; r.op != 0 && r.op <= op {
 			r.op, r.next, r.rejected = 0, 0, false
+			r.discards = false
 		}
 	}
 	w.tidy()

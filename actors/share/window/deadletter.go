@@ -1,5 +1,7 @@
 package window
 
+import "chronik/protocol/lag"
+
 // DeadLetters is a range of archiving records.
 type DeadLetters struct {
 	Batch
@@ -15,6 +17,19 @@ func (w *Window) failed() State {
 		return Archiving
 	}
 	return Archived
+}
+
+func (w *Window) discard(r *run) {
+	r.discards = false
+	w.discarded = w.discarded.Plus(lag.Discarded{Records: r.Last - r.First + 1, First: r.First, Last: r.Last})
+}
+
+// TakeDiscarded returns the records that the delivery limit has archived since the last call. Rejected records do not count:
+// the application has decided on them.
+func (w *Window) TakeDiscarded() lag.Discarded {
+	taken := w.discarded
+	w.discarded = lag.Discarded{}
+	return taken
 }
 
 // Saved tells the window that changes which Expire or Release have returned are stored.

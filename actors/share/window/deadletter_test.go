@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"chronik/protocol/lag"
 )
 
 func TestDeadLettersAreDueOnceStored(t *testing.T) {
@@ -35,4 +37,31 @@ func TestDeadLettersAreDueOnceStored(t *testing.T) {
 	expect(4, DeadLetters{Batch{4, 4, Archiving, 1}, false})
 	w.Forwarded(w.DeadLetters(), 4)
 	expect(9)
+}
+
+func TestDiscardedRecords(t *testing.T) {
+	for _, c := range []struct {
+		limit       int16
+		deadLetters bool
+		want        lag.Discarded
+	}{{1, false, lag.Discarded{Records: 3, First: 3, Last: 5}}, {1, true, lag.Discarded{}}, {2, false, lag.Discarded{}}} {
+		w := New(0, nil, c.limit)
+		w.SetDeadLetters(c.deadLetters)
+		w.Acquire(0, []int64{5}, Take{Member: "m", Records: 6, Locks: 6})
+		acknowledge := func(types ...int8) uint64 {
+			op, _, err := w.Acknowledge("m", []Ack{{0, 3, types}}, false, time.Time{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			w.Stored()
+			return op
+		}
+		w.Rollback(acknowledge(TypeRelease))
+		w.Commit(acknowledge(TypeGap, TypeReject, TypeAccept, TypeRelease), time.Time{})
+		w.Release("m")
+		got, again := w.TakeDiscarded(), w.TakeDiscarded()
+		if got != c.want || again.Records > 0 {
+			t.Errorf("%+v: got %+v, then %+v", c, got, again)
+		}
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"chronik/protocol/config"
+	"chronik/protocol/lag"
 )
 
 // State is the state of a record. The numbers are Kafka's.
@@ -39,12 +40,13 @@ type run struct {
 	failedAt time.Time // it is available, but waits for a retry since then; zero: it does not wait
 
 	rejected bool // it is, or will be, archiving because a member has rejected it
+	discards bool // op releases it after its last allowed delivery, without a dead letter
 	unsaved  bool // it is archiving, and that is not stored yet
 }
 
 func (r *run) alike(o *run) bool {
 	return r.State == o.State && r.Deliveries == o.Deliveries && r.member == o.member && r.until.Equal(o.until) && r.op == o.op && r.next == o.next &&
-		r.rejected == o.rejected && r.unsaved == o.unsaved && r.failedAt.Equal(o.failedAt)
+		r.rejected == o.rejected && r.discards == o.discards && r.unsaved == o.unsaved && r.failedAt.Equal(o.failedAt)
 }
 
 // Window is the state of a share-partition.
@@ -56,6 +58,7 @@ type Window struct {
 
 	deadLetters bool
 	backoff     config.Backoff
+	discarded   lag.Discarded // since TakeDiscarded
 }
 
 // New returns a window as it was stored. limit is share.delivery.count.limit. Records between the stored
@@ -267,6 +270,9 @@ func (w *Window) release(failedAt time.Time, meant func(*run) bool) (changed []B
 		}
 		r.State, r.member, r.until = w.free(r.Deliveries), "", time.Time{}
 		r.unsaved = r.State == Archiving
+		if r.State == Archived {
+			w.discard(r)
+		}
 		w.startWait(r, failedAt)
 		changed = append(changed, r.Batch)
 	}

@@ -30,6 +30,8 @@ type Unread struct {
 	Uncommitted int64 `json:"uncommitted"`
 	// Expired is an upper bound on the number that retention deleted before the group had committed them, since the last acknowledgement.
 	Expired int64 `json:"expired"`
+	// Discarded is likewise the number that a share group gave up at its delivery limit, without dead letters.
+	Discarded int64 `json:"discarded"`
 	// BeyondEnd is the number of partitions in which the group's offset is beyond the end, so that it will skip records.
 	BeyondEnd int64 `json:"beyond_end"`
 }
@@ -42,6 +44,9 @@ func (u Unread) Summary() string {
 	}
 	if u.Expired > 0 {
 		parts = append(parts, fmt.Sprintf("up to %d expired", u.Expired))
+	}
+	if u.Discarded > 0 {
+		parts = append(parts, fmt.Sprintf("up to %d discarded", u.Discarded))
 	}
 	if u.BeyondEnd > 0 {
 		parts = append(parts, "an offset beyond the end")
@@ -177,6 +182,21 @@ func (f *nodeLagFacts) expiredOf(group string, deleted map[TopicPartition]int64)
 	return byTopic, total
 }
 
+// discardedOf is like expiredOf, for a share group's discarded records.
+func (f *nodeLagFacts) discardedOf(group string) (counts map[string]int64, total int64) {
+	if !f.counts {
+		return nil, lag.Unknown
+	}
+	counts = map[string]int64{}
+	for topic, c := range f.expired[group] {
+		if c.Discarded > 0 {
+			counts[topic] = c.Discarded
+			total += c.Discarded
+		}
+	}
+	return counts, total
+}
+
 // member returns what the nodes know about a member's fetches.
 func (f *nodeLagFacts) member(m Member) lagcause.Member {
 	out := lagcause.Member{ClientID: m.ClientID, Host: m.Host, Assigned: len(m.Assignment), Silent: lagcause.Never}
@@ -273,6 +293,7 @@ func (svc *GroupService) Explain(ctx context.Context, d *GroupDescription) {
 		facts.Incomplete, e.Uncommitted = true, lag.Unknown
 	}
 	facts.Expired, e.Expired = nodes.expiredOf(d.Name, d.deletedOffsets())
+	facts.Discarded, e.Discarded = nodes.discardedOf(d.Name)
 	svc.nameTransactions(ctx, facts.Partitions)
 	for _, x := range partitions {
 		if x.Offset < 0 {

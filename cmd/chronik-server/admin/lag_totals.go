@@ -139,7 +139,7 @@ type GroupBacklog struct {
 
 // UnknownBacklog returns a group without its figures.
 func UnknownBacklog(g Group) GroupBacklog {
-	return GroupBacklog{g, lag.Unknown, Unread{lag.Unknown, lag.Unknown, lag.Unknown}}
+	return GroupBacklog{g, lag.Unknown, Unread{lag.Unknown, lag.Unknown, lag.Unknown, lag.Unknown}}
 }
 
 // Backlogs returns a row for each group, in order. The result is valid even with an error. It sends a few requests for
@@ -188,12 +188,15 @@ func (svc *OffsetService) fillBacklogs(ctx context.Context, offsets groupOffsets
 	}
 	req := admincall.LagFactsRequest{Groups: sortedKeys(offsets), Partitions: byTopic(anyDeleted)}
 	nodes := svc.client.Groups.lagFacts(ctx, req, AllNodes)
-	for name := range offsets {
-		expired, total := nodes.expiredOf(name, deleted[name])
-		if topic != "" && total >= 0 {
-			total = expired[topic]
+	inTopic := func(counts map[string]int64, total int64) int64 {
+		if topic == "" || total < 0 {
+			return total
 		}
-		rows[name].Expired = total
+		return counts[topic]
+	}
+	for name := range offsets {
+		rows[name].Expired = inTopic(nodes.expiredOf(name, deleted[name]))
+		rows[name].Discarded = inTopic(nodes.discardedOf(name))
 		if incomplete[name] {
 			rows[name].markUnavailable()
 		}

@@ -40,6 +40,11 @@ var (
 		Command: "group acknowledge {GROUP}",
 		When:    "A loss of unread records is handled, or their group has stopped for good.",
 	}
+	SetUpRetries = Safe{
+		Name:    "set-up-retries",
+		Command: "group setup-retries {GROUP}",
+		When:    "A share group discards failed records.",
+	}
 	ResetGroup = Safe{
 		Name:    "reset-group",
 		Command: "group reset {GROUP} --topic {TOPIC}:{PARTITIONS} --to-time {TIME}",
@@ -105,4 +110,5 @@ var (
 
 var topicRows = []Entry{PreviewTrim, Trim, TrimAll, DeleteTopic, RestoreTopic, SetTopicConfig,
 	NameTable, PublishTables, ReplaceEntry,
-	FreezeTable, RepairTable, DropTable, AbortHanging, AbortTransaction, UndoReset, AcknowledgeExpired, ResetGroup, ResetToStart}
+	FreezeTable, RepairTable, DropTable, AbortHanging, AbortTransaction, UndoReset, AcknowledgeExpired,
+	SetUpRetries, ResetGroup, ResetToStart}

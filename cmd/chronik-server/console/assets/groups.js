@@ -19,6 +19,7 @@ export const groupColumns = [
 export const backlog = g => [count(g.lag),
   g.uncommitted > 0 && h('div', badge(`${count(g.uncommitted)} without an offset`, 'warning')),
   g.expired > 0 && h('div', badge(`up to ${count(g.expired)} expired`, 'warning')),
+  g.discarded > 0 && h('div', badge(`up to ${count(g.discarded)} discarded`, 'warning')),
   g.beyond_end > 0 && h('div', badge('offset beyond the end', 'warning'))];
 
 export function consumersTab(view, topic) {

@@ -96,6 +96,13 @@ groups:
         annotations:
           summary: "Up to {{ $value }} records of {{ $labels.topic }} expired before group {{ $labels.group }} read them"
           description: Its consumers may also skip retained records. Follow chronik-server group why before you start them, or delete the group if it is no longer used.
+      - alert: ChronikRecordsDiscarded
+        expr: chronik_group_topic_discarded_records > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Share group {{ $labels.group }} discarded up to {{ $value }} records of {{ $labels.topic }}"
+          description: They reached the delivery limit without a dead-letter topic. Run chronik-server group why for the next step.
       - alert: ChronikConsumerNearRetention
         expr: chronik_group_topic_expiring_records > 0
         for: 2m

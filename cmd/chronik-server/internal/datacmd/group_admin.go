@@ -72,7 +72,7 @@ func Group() command.Command {
 			},
 			{
 				Name: "acknowledge", Args: "GROUP", Run: acknowledgeExpired, Complete: command.GroupNames,
-				Summary: "reset the count of records that expired unread, and end a stopped group's alerts",
+				Summary: "reset the counts of expired and discarded records, and end a stopped group's alerts",
 				Example: "billing",
 			},
 			command.ConfigCommands("config", "show and change the configs of groups", admin.GroupConfigs, command.GroupNames,

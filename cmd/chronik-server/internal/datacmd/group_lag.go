@@ -80,7 +80,7 @@ func acknowledgeExpired(r *command.Run) error {
 		Expired map[string]int64 `json:"expired"`
 	}{name, counts}, func(s *term.Sheet) {
 		if len(counts) == 0 {
-			s.Line("acknowledged group %s, which has no expired records", name)
+			s.Line("acknowledged group %s", name)
 		}
 		for _, topic := range slices.Sorted(maps.Keys(counts)) {
 			s.Line("acknowledged up to %s of topic %s", term.Plural(counts[topic], "expired record"), topic)

@@ -42,9 +42,10 @@ const (
 
 // Losses, which Diagnose returns besides the cause.
 const (
-	Expired  Cause = "expired"
-	Expiring Cause = "expiring"
-	Deleted  Cause = "deleted"
+	Expired   Cause = "expired"
+	Discarded Cause = "discarded"
+	Expiring  Cause = "expiring"
+	Deleted   Cause = "deleted"
 )
 
 const (
@@ -93,7 +94,7 @@ func Diagnose(f Facts) []Finding {
 	if slices.Contains([]Cause{Restarting, Rebalancing, Unassigned, NotFetching, Stalled, CatchingUp, HotPartition, IdleMembers, Slow}, all[0].Cause) {
 		skippedAtRestart = d.noOffset() // these causes, or their next steps, restart or rebalance consumers
 	}
-	for _, loss := range []*Finding{skippedAtRestart, d.expired(), d.deleted(), d.expiring()} {
+	for _, loss := range []*Finding{skippedAtRestart, d.expired(), d.discarded(), d.deleted(), d.expiring()} {
 		if loss != nil {
 			all = append(all, *loss)
 		}
@@ -380,7 +381,8 @@ func (d *diagnosis) notFetching() *Finding {
 			silent = m.Silent
 		}
 		return found(NotFetching, "%s sends heartbeats, but has not fetched for %s; %s stays at offset %d", m, roughly(silent), p, p.position()).
-			advise("see whether it hangs or has paused the partition, and restart it; %s shows its next record", showRecord(p))
+			advise("if it is working through a long poll, lower max.poll.records; if it hangs or has paused the partition, restart it. "+
+				"%s shows its next record", showRecord(p))
 	}
 	return nil
 }
@@ -425,16 +427,29 @@ func (d *diagnosis) unknown() *Finding {
 	return found(Unknown, "unknown: the cluster reports neither rates nor fetches").advise("compare the offsets again in a minute")
 }
 
-func (d *diagnosis) expired() *Finding {
+// lost describes counts of records by topic.
+func lost(counts map[string]int64) string {
 	var total int64
-	for _, n := range d.Expired {
+	for _, n := range counts {
 		total += n
 	}
-	if total == 0 {
+	return fmt.Sprintf("up to %s of %s", term.Plural(total, "record"), health.FirstOf(slices.Sorted(maps.Keys(counts)), 3))
+}
+
+func (d *diagnosis) discarded() *Finding {
+	if len(d.Discarded) == 0 {
 		return nil
 	}
-	return found(Expired, "up to %s of %s expired before the group read them", term.Plural(total, "record"),
-		health.FirstOf(slices.Sorted(maps.Keys(d.Expired)), 3)).
+	return found(Discarded, "the group discarded %s after share.delivery.count.limit deliveries", lost(d.Discarded)).
+		advise("the records stay in the topic, and the nodes have logged their offsets. Run %s to keep later ones as dead letters; then run %s",
+			remedy.SetUpRetries.With(d.Group), remedy.AcknowledgeExpired.With(d.Group))
+}
+
+func (d *diagnosis) expired() *Finding {
+	if len(d.Expired) == 0 {
+		return nil
+	}
+	return found(Expired, "%s expired before the group read them", lost(d.Expired)).
 		advise("%s; then run %s", d.recovery(), remedy.AcknowledgeExpired.With(d.Group))
 }
 

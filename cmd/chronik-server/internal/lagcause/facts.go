@@ -12,6 +12,8 @@ type Facts struct {
 	Partitions         []Partition
 	// Expired counts, by topic, the records that retention deleted unread.
 	Expired map[string]int64
+	// Discarded counts, by topic, the records that a share group gave up at its delivery limit.
+	Discarded map[string]int64
 	// Consumed is in offsets per second, by topic. A topic is absent if its rate is unknown.
 	Consumed map[string]float64
 	// CommitInterval is 0 unless consumers keep committing without joining the group, as Flink's do.

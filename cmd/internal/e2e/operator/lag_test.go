@@ -217,6 +217,25 @@ var lagCases = []struct {
 		c.Cleanup(first.AllowRebalance)
 		return func() { c.says("rebalancing", "waiting for") }
 	}},
+	{"failing", "--partitions 1", func(c lagCase, n *e2e.Node) func() {
+		c.Run("group config set failing share.auto.offset.reset=earliest")
+		c.write(0, 3, 0)
+		cl := c.Client(kgo.ShareGroup(c.name), kgo.ConsumeTopics(c.name))
+		c.each(func(ctx context.Context) {
+			cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) { r.Ack(kgo.AckRelease) })
+		})
+		return func() {
+			why := c.says("discarded", "discarded up to 3 records of failing")
+			c.alarms(n, "discarded_records", 3, "discarded at the delivery limit")
+			if !why.Findings[0].Remedies[0].Is(remedy.SetUpRetries) || !strings.Contains(c.Run("group list"), "up to 3 discarded") {
+				c.Errorf("%+v", why)
+			}
+			for _, r := range why.Findings[0].Remedies {
+				c.Run(strings.Join(r.Command, " "))
+			}
+			c.says("caught_up")
+		}
+	}},
 	{"shared", "--partitions 1", func(c lagCase, n *e2e.Node) func() {
 		c.Run("group config set shared share.auto.offset.reset=earliest")
 		accept := func() {

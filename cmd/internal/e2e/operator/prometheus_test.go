@@ -233,6 +233,7 @@ func TestAlertRules(t *testing.T) {
 		"ChronikRecordsExpiredUnread":  {"chronik_group_topic_expired_records 1x20", `chronik_conditions{severity="warning",kind="group_records_expired"} 1x20`},
 		"ChronikConsumerNearRetention": {"chronik_group_topic_expiring_records 1x20"},
 		"ChronikGroupAlertsIncomplete": {`chronik_metrics_omitted{kind="group_expired"} 1x20`},
+		"ChronikRecordsDiscarded":      {"chronik_group_topic_discarded_records 1x20"},
 		"ChronikOffsetsExpiring":       {"chronik_group_topic_offset_expiring_partitions 1x20"},
 		"ChronikPartitionsUnassigned":  {"chronik_group_topic_unassigned_partitions 1x20"},
 		"ChronikPartitionsUncommitted": {"chronik_group_topic_uncommitted_partitions 1x20"},
