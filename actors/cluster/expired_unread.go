@@ -65,6 +65,10 @@ func (c *UnreadCount) size() int {
 	return 240 + len(c.Group) + 24*entries + 4*len(c.LostIn)
 }
 
+func (c *UnreadCount) changedAt() kafka.Timestamp {
+	return max(c.At, c.AcknowledgedAt, c.DiscardedAt, c.SampledAt)
+}
+
 // priority orders counts for eviction. Dropping one of priority 0 loses no alarm.
 func (c *UnreadCount) priority(now kafka.Timestamp) int64 {
 	switch {
@@ -241,7 +245,7 @@ func (all ExpiredUnread) bounded(now kafka.Timestamp) ExpiredUnread {
 	}
 	order := slices.Clone(all)
 	slices.SortStableFunc(order, func(a, b UnreadCount) int {
-		return cmp.Or(cmp.Compare(a.priority(now), b.priority(now)), cmp.Compare(max(a.At, a.AcknowledgedAt), max(b.At, b.AcknowledgedAt)))
+		return cmp.Or(cmp.Compare(a.priority(now), b.priority(now)), cmp.Compare(a.changedAt(), b.changedAt()))
 	})
 	keep := slices.Repeat([]bool{true}, len(all))
 	var dropped int64

@@ -21,8 +21,14 @@ type discardKey struct {
 
 func (l *lagMonitor) noteDiscarded(m *message.RecordsDiscarded) {
 	key := discardKey{m.Group, m.Log}
-	if sum, known := l.discarded[key]; known || len(l.discarded) < maxPendingUpdates {
-		l.discarded[key] = sum.Plus(m.Discarded)
+	sum, known := l.discarded[key]
+	if !known && len(l.discarded) == maxPendingUpdates {
+		return
+	}
+	l.discarded[key] = sum.Plus(m.Discarded)
+	if at := l.node.View.Image().ByGroup[m.Log]; !known && at.Topic != nil { // the node may stop before it logs the sum
+		l.node.Env.Log.Info("share group reached its delivery limit", "group", m.Group, "topic", at.Topic.Name,
+			"partition", at.Partition.Index, "offset", m.First)
 	}
 }
 

@@ -10,9 +10,10 @@ import (
 // A group is established in a topic once it is clearly no test run; only then is its stop worth an alarm. The monitor samples
 // the group's use at most once per sampleEvery. The samples are counted in the metadata, so they add up over the runs of a
 // scheduled job and over coordinators: a steady consumer is established after an hour, and a nightly job at its fifth run.
+// Only the first sample needs an earlier use on the same node.
 const (
 	sampleEvery = 15 * time.Minute
-	// samplesNeeded establish a group in a topic. As many in a row without the topic end that.
+	// samplesNeeded establish a group in a topic. The same number of consecutive samples without the topic undo that.
 	samplesNeeded = 4
 )
 

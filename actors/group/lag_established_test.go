@@ -150,7 +150,7 @@ func TestScheduledJob(t *testing.T) {
 		"without joining":       {every: time.Hour, runs: 5},
 		"two jobs in one group": {every: time.Hour, runs: 9, topics: []string{"t", "other"}},
 	} {
-		l := newFaultTest(t, 1)
+		l := newFaultTest(t, 2)
 		l.stop(0)
 		for run := 1; run <= 3*c.runs; run++ {
 			l.commit("a", "g", 1, int64(run))
@@ -159,6 +159,7 @@ func TestScheduledJob(t *testing.T) {
 				l.Hand(l.monitor, &membersChanged{Key: key, membership: membership{hasMembers: true, topics: topics}})
 				l.Hand(l.monitor, &membersChanged{Key: key, membership: membership{topics: topics}})
 			}
+			l.run(0)
 			for range 2 {
 				l.run(0)
 				l.Passed += c.every / 2
@@ -167,6 +168,9 @@ func TestScheduledJob(t *testing.T) {
 			established := len(counts) > 0 && counts[0].Established
 			if established != (run >= c.runs) || (run == 1 && len(counts) > 0) {
 				t.Fatalf("%s, run %d: %+v", name, run, counts)
+			}
+			if established && len(c.topics) > 0 && counts[0].Positions[1] != 10 {
+				t.Fatalf("%s, run %d: no position in %+v", name, run, counts)
 			}
 			if c.moves && run > 1 {
 				l.Hand(l.monitor, &offsetsGone{Key: key})

@@ -130,7 +130,7 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 		if !w.hasMembers && g.acknowledgedSinceUse(count) {
 			continue
 		}
-		l.updatePosition(w, count, p, reading || used)
+		l.updatePosition(w, count, p)
 		expired := func(r lag.Retention, from, to int64) {
 			from, to = max(from, r.From, count.CountedTo[p.partition]), min(to, r.To)
 			if from < to {
@@ -302,7 +302,7 @@ func (f fault) condition() health.Condition {
 		return c.Advise("consumers with auto.offset.reset=latest also skip the retained records; `chronik-server group why %s` "+
 			"shows the reset that recovers them. Afterwards run %s, or delete the group if it is no longer used",
 			config.Quote(f.group), acknowledge)
-	case faultExpiring, faultOffsetsExpiring:
+	case faultExpiring, faultUncommitted, faultOffsetsExpiring:
 		return c.Advise("%s; if the group has stopped for good, delete it or run %s", why, acknowledge)
 	}
 	return c.Advise("%s", why)

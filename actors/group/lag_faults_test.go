@@ -264,7 +264,7 @@ func TestPartitionWithoutOffset(t *testing.T) {
 
 // TestJobThatSkipsAPartition has a measurement in each run's first rebalance.
 func TestJobThatSkipsAPartition(t *testing.T) {
-	for _, every := range []time.Duration{time.Minute, 10 * time.Minute, time.Hour} {
+	for every, alarmFrom := range map[time.Duration]int{time.Minute: 4, 10 * time.Minute: 2, time.Hour: 6} {
 		l := newFaultTest(t, 2)
 		l.commit("a", "g", 1, 10)
 		for run := range 12 {
@@ -272,7 +272,7 @@ func TestJobThatSkipsAPartition(t *testing.T) {
 				l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: m})
 				l.probe(message.DescribeReplicaReply{HighWatermark: kafka.Offset(10 + run)})
 				l.store(false)
-				if run == 0 || run > 8 {
+				if run == 0 || run >= alarmFrom {
 					l.expectFault(faultUncommitted, run > 0)
 				}
 			}
@@ -285,7 +285,11 @@ func TestPartitionCreatedUnderAGroupIsDueFromItsStart(t *testing.T) {
 	for next, created := range map[wal.GroupID]bool{5: true, 6: false} {
 		l := newFaultTest(t, 2)
 		l.commit("a", "g", 1, 10)
-		l.monitor.groups[lagKey{"a", "g"}].watch.nextGroup = next
+		im := l.Node.View.Image()
+		all := im.Topics["t"].Partitions
+		im.Topics["t"].Partitions, im.NextGroup = all[:1], next
+		l.run(0)
+		im.Topics["t"].Partitions = all
 		l.run(sampleEvery)
 		l.expectFault(faultUncommitted, created)
 	}

@@ -85,14 +85,14 @@ func (l *lagMonitor) stoppedWithoutOffset(im *cluster.Image, g *lagGroup) bool {
 }
 
 // updatePosition queues the change that brings the stored position in a partition up to date.
-func (l *lagMonitor) updatePosition(w *lagWatch, count cluster.UnreadCount, p *lagPartition, used bool) {
+func (l *lagMonitor) updatePosition(w *lagWatch, count cluster.UnreadCount, p *lagPartition) {
 	update := cluster.UnreadUpdate{Group: count.Group, StoredAs: count.StoredAs, Partition: p.partition}
 	first, uncommitted := w.uncommitted[p]
 	switch _, stored := count.Positions[p.partition]; {
 	case stored && !uncommitted:
 		update.Kind = cluster.UnreadCommitted
 		l.queue(update)
-	case !stored && uncommitted && first >= 0 && count.Established && used:
+	case !stored && uncommitted && first >= 0 && count.Established:
 		update.Kind, update.To = cluster.UnreadPosition, first
 		l.queue(update)
 	}

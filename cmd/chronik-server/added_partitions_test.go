@@ -80,12 +80,12 @@ func TestGrowthWarnsBelowLevel8(t *testing.T) {
 func TestGrowthNamesStreamsApplications(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	s := linkSide{t, startNode(t)}
-	s.ok("topic create t u counts-store-changelog other-by-key-repartition --partitions 1")
-	for group, topic := range map[string]string{"counts": "t", "plain": "t", "other": "u"} {
+	s.ok("topic create t u plain-counts-store-changelog plain-changelog other-by-key-repartition --partitions 1")
+	for group, topic := range map[string]string{"plain-counts": "t", "plain": "t", "other": "u"} {
 		s.ok("group reset " + group + " --topic " + topic + " --to-end --yes")
 	}
 	t.Chdir(t.TempDir())
 	writeFiles(t, map[string]string{"file": `{"topics":[{"name":"t","partitions":3}]}`})
-	s.ok("apply -f file --yes", "match their input: counts. ")
-	s.warnings("topic add-partitions u 1", "match their input: other. ")
+	s.ok("apply -f file --yes", "input grows: plain-counts. ")
+	s.warnings("topic add-partitions u 1", "input grows: other. ")
 }

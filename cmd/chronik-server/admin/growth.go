@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -17,7 +18,7 @@ type Growth struct {
 	PartitionCount int `json:"partition_count"`
 	// ReadFromStart is true if groups with offsets in the topic get offset 0 in the new partitions.
 	ReadFromStart bool `json:"read_from_start"`
-	// Warning is set otherwise, and if the growth may stop a Kafka Streams application.
+	// Warning is set if ReadFromStart is false, or if the growth may stop a Kafka Streams application.
 	Warning string `json:"warning,omitempty"`
 }
 
@@ -83,18 +84,33 @@ func (svc *TopicService) streamsWarning(ctx context.Context, topic string) strin
 		return ""
 	}
 	groups, _ := svc.client.Groups.List(ctx)
-	groups = slices.DeleteFunc(groups, func(g Group) bool {
-		i, _ := slices.BinarySearch(internal, g.Name+"-")
-		return i == len(internal) || !strings.HasPrefix(internal[i], g.Name+"-")
-	})
-	offsets, _ := svc.client.Offsets.committedByGroup(ctx, svc.client.Groups.permitted(ctx, acl.Describe, groups...))
+	offsets, _ := svc.client.Offsets.committedByGroup(ctx, svc.client.Groups.permitted(ctx, acl.Describe, streamsOwners(internal, groups)...))
 	applications := slices.DeleteFunc(sortedKeys(offsets), func(group string) bool { return byTopic(offsets[group])[topic] == nil })
 	if len(applications) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("Kafka Streams applications fail when their internal topics no longer match their input: %s. "+
-		"Stop each, run kafka-streams-application-reset.sh with --input-topics, and delete its state directories; "+
-		"it then rebuilds its state from the retained records", strings.Join(applications, ", "))
+	return fmt.Sprintf("these groups look like Kafka Streams applications, which may fail when their input grows: %s. "+
+		"If one fails, stop it, run kafka-streams-application-reset.sh with --input-topics (first with --dry-run), "+
+		"and delete its state directories. It then repeats its output, and loses any state that is older than the input's retention",
+		strings.Join(applications, ", "))
+}
+
+// streamsOwners returns the groups that own topics named GROUP-NAME-SUFFIX. Of several groups that match, the longest name wins.
+func streamsOwners(topics []string, groups []Group) []Group {
+	byName, owners := map[string]Group{}, map[string]Group{}
+	for _, g := range groups {
+		byName[g.Name] = g
+	}
+	for _, topic := range topics {
+		words := strings.Split(topic, "-")
+		for n := len(words) - 2; n > 0; n-- {
+			if g, found := byName[strings.Join(words[:n], "-")]; found {
+				owners[g.Name] = g
+				break
+			}
+		}
+	}
+	return slices.Collect(maps.Values(owners))
 }
 
 // GrowthOf returns the outcome of a GrowRequest that succeeded.

@@ -298,9 +298,10 @@ func (svc *GroupService) Explain(ctx context.Context, d *GroupDescription) {
 	for _, x := range partitions {
 		if x.Offset < 0 {
 			e.addUncommitted(span{start: x.StartOffset, end: x.EndOffset})
+		} else if x.beyondEnd() {
+			e.BeyondEnd++
 		}
 	}
-	e.BeyondEnd = countBeyondEnd(partitions)
 	if slices.ContainsFunc(d.Offsets, func(x PartitionLag) bool { return x.EndOffset < 0 }) {
 		e.markUnavailable()
 	}
@@ -309,15 +310,6 @@ func (svc *GroupService) Explain(ctx context.Context, d *GroupDescription) {
 
 func (x PartitionLag) beyondEnd() bool {
 	return x.EndOffset >= 0 && x.Offset > x.EndOffset && x.DelayMs == 0
-}
-
-func countBeyondEnd(partitions []PartitionLag) (n int64) {
-	for _, x := range partitions {
-		if x.beyondEnd() {
-			n++
-		}
-	}
-	return n
 }
 
 // markUnavailable records that a partition with an offset has not answered, so that a count of 0 proves nothing.

@@ -70,8 +70,7 @@ func (svc *TopicService) checkUnread(ctx context.Context, name string) error {
 	}
 	if len(readers) > 0 {
 		return fail(ErrInvalid, "cannot replace topic %q while groups are reading it: %s; stop their consumers first, "+
-			"or they would overwrite their restored offsets", name, strings.Join(readers, ", "),
-			"if you create a topic again, restart its consumers before you write to it, or they may skip its first records")
+			"or they would overwrite their restored offsets", name, strings.Join(readers, ", "))
 	}
 	return nil
 }
@@ -105,7 +104,8 @@ func (svc *TopicService) DeletionOutlook(ctx context.Context, names ...string) D
 	notes, kept := svc.undoNotes(ctx, names)
 	readers, err := svc.client.Groups.Readers(ctx, slices.Sorted(slices.Values(names)))
 	if len(readers) > 0 {
-		notes = append(notes, "warning: in use by active groups: "+strings.Join(readers, ", "))
+		notes = append(notes, "warning: in use by active groups: "+strings.Join(readers, ", "),
+			"if you create a topic again, restart its consumers before you write to it, or they may skip its first records")
 	}
 	if err != nil {
 		notes = append(notes, "warning: cannot check all groups for active consumers: "+err.Error())

@@ -85,7 +85,7 @@ func acknowledgeExpired(r *command.Run) error {
 		for _, topic := range slices.Sorted(maps.Keys(counts)) {
 			s.Line("acknowledged up to %s of topic %s", term.Plural(counts[topic], "expired record"), topic)
 		}
-		s.Line("if the group is stopped, its retention and offset expiry alerts are off until it runs again")
+		s.Line("if the group is stopped, its alerts about retention and offsets are off until it runs again")
 	})
 }
 

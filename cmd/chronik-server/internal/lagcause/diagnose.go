@@ -220,11 +220,17 @@ func (d *diagnosis) caughtUp() *Finding {
 		return found(Unknown, "unknown: the group has no offsets or subscriptions in topics that you may describe").
 			advise("if its consumers stopped before their first commit, auto.offset.reset=latest makes them skip what has arrived since")
 	}
-	if emptied := d.all(func(p *Partition) bool { return d.lacksOffset(p) && p.End > 0 }); len(emptied) > 0 {
-		return found(Unknown, "the group has nothing left to read, but no offset in %s: it is unknown whether it read the deleted records",
-			names(emptied)).advise("see whether its consumers commit")
+	f := found(CaughtUp, "the group has nothing left to read")
+	emptied := d.all(func(p *Partition) bool { return d.lacksOffset(p) && p.End > 0 })
+	if len(emptied) == 0 {
+		return f
 	}
-	return found(CaughtUp, "the group has nothing left to read")
+	f.Text += fmt.Sprintf("; it has no offset in %s, so it is unknown whether it read the deleted records there", names(emptied))
+	if slices.ContainsFunc(d.Partitions, func(p Partition) bool { return p.Offset >= 0 }) { // these may predate its subscription
+		return f
+	}
+	f.Cause = Unknown
+	return f.advise("see whether its consumers commit")
 }
 
 // nothingToRead reports whether the group's partitions are known, and have no unread records.
@@ -381,7 +387,7 @@ func (d *diagnosis) notFetching() *Finding {
 			silent = m.Silent
 		}
 		return found(NotFetching, "%s sends heartbeats, but has not fetched for %s; %s stays at offset %d", m, roughly(silent), p, p.position()).
-			advise("if it is working through a long poll, lower max.poll.records; if it hangs or has paused the partition, restart it. "+
+			advise("if it is still processing a large batch, lower max.poll.records; if it hangs or has paused the partition, restart it. "+
 				"%s shows its next record", showRecord(p))
 	}
 	return nil
@@ -441,7 +447,7 @@ func (d *diagnosis) discarded() *Finding {
 		return nil
 	}
 	return found(Discarded, "the group discarded %s after share.delivery.count.limit deliveries", lost(d.Discarded)).
-		advise("the records stay in the topic, and the nodes have logged their offsets. Run %s to keep later ones as dead letters; then run %s",
+		advise("the records stay in the topic, and the nodes have logged their offset ranges. Run %s to keep later ones as dead letters; then run %s",
 			remedy.SetUpRetries.With(d.Group), remedy.AcknowledgeExpired.With(d.Group))
 }
 

@@ -83,7 +83,11 @@ func TestDiagnose(t *testing.T) {
 		"stuck on one record":     {func(f *Facts, p *Partition) { p.Unread, p.Stalled, f.KeepsUp = 1, time.Hour, []string{"t"} }, "{stalled "},
 		"perhaps a marker":        {func(_ *Facts, p *Partition) { p.Unread, p.Stalled, p.Age = 1, time.Hour, -1 }, "{unknown "},
 		"emptied before a commit": {func(_ *Facts, p *Partition) { p.Offset, p.Unread = -1, 0 }, "unknown whether it read the deleted records"},
-		"even":                    {func(f *Facts, p *Partition) { f.Consumed["t"], p.Produced = 10, 10 }, "it does not catch up"},
+		"a quiet, emptied partition": {func(f *Facts, p *Partition) {
+			p.Unread = 0
+			f.Partitions = append(f.Partitions, Partition{Topic: "t", Index: 1, Offset: -1, End: 500})
+		}, "{caught_up the group has nothing left to read; it has no offset in t-1"},
+		"even": {func(f *Facts, p *Partition) { f.Consumed["t"], p.Produced = 10, 10 }, "it does not catch up"},
 	} {
 		f := Facts{Group: "g", State: "Stable", Measured: true, Members: []Member{{Assigned: 1}}, Consumed: map[string]float64{},
 			Partitions: []Partition{{Topic: "t", Offset: 100, Next: 100, End: 1100, Unread: 1000, Age: time.Minute, Owners: []int{0}, Produced: -1}}}

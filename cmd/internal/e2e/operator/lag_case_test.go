@@ -161,4 +161,4 @@ func (c lagCase) isQuiet(n *e2e.Node, group string) {
 }
 
 // alertsOff is the last line of `group acknowledge`.
-const alertsOff = "if the group is stopped, its retention and offset expiry alerts are off until it runs again\n"
+const alertsOff = "if the group is stopped, its alerts about retention and offsets are off until it runs again\n"

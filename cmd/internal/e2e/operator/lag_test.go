@@ -104,7 +104,7 @@ var lagCases = []struct {
 		cl := c.member(kgo.ServerSideBalancer(), kgo.Balancers(kgo.StickyBalancer()), kgo.BlockRebalanceOnPoll())
 		c.Cleanup(cl.AllowRebalance)
 		c.consume(cl, 1)
-		c.Warns("in use by active groups", "topic delete orphaned --yes")
+		c.Warns("restart its consumers before you write", "topic delete orphaned --yes")
 		if out := c.Run("group why orphaned"); strings.Contains(out, "have leaders") {
 			c.Error(out)
 		}

@@ -158,7 +158,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} cannot track the unread records of all groups"
-          description: Some groups may miss records without an alert. Delete the groups that are no longer used.
+          description: Some groups may miss records without an alert. Delete the groups that are no longer used. This alert can take seven days to end.
       - alert: ChronikRESTOutcomeUnknown
         expr: increase(chronik_rest_proxy_records_total{outcome="unknown"}[15m]) > 0
         labels:
