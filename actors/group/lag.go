@@ -46,6 +46,7 @@ type lagMonitor struct {
 	memberless     int                           // watched groups without members
 	pendingUpdates map[cluster.UnreadUpdate]bool // not stored in the metadata yet
 	discarded      map[discardKey]lag.Discarded  // not in pendingUpdates yet
+	storeBox       *ask.Box                      // a scope that a new measurement does not abort
 	storing        ask.Handle
 	faults         atomic.Pointer[faultReport] // read by /metrics
 }
@@ -97,6 +98,7 @@ type lagPartition struct {
 func newLagMonitor(node *actors.Node) *lagMonitor {
 	l := &lagMonitor{node: node, groups: map[lagKey]*lagGroup{}, partitions: map[lagTarget]*lagPartition{},
 		pendingUpdates: map[cluster.UnreadUpdate]bool{}, discarded: map[discardKey]lag.Discarded{}, box: node.NewBox()}
+	l.storeBox = l.box.Scope()
 	l.published.Store(&lagReport{})
 	l.faults.Store(&faultReport{})
 	node.Metrics.RegisterMetricsWriter(l.writeMetrics)
@@ -136,6 +138,7 @@ func (l *lagMonitor) Receive(ctx actor.Context) {
 		l.describe(ctx, m)
 	case *actor.Stopped:
 		l.box.Close()
+		l.storeBox.Close()
 	}
 }
 

@@ -17,18 +17,29 @@ const (
 	samplesNeeded = 4
 )
 
-// takeUse reports whether the group has had members or commits since the last call.
-func (g *lagGroup) takeUse(now time.Duration) bool {
+// noteUse records the subscriptions of members that may be gone by the next measurement.
+func (w *lagWatch) noteUse(topics []string) {
+	w.used = true
+	if w.usedTopics == nil {
+		w.usedTopics = map[string]bool{}
+	}
+	for _, topic := range topics[:min(len(topics), maxUncommittedTopics-len(w.usedTopics))] {
+		w.usedTopics[topic] = true
+	}
+}
+
+// takeUse reports whether the group has had members or commits since the last call, with the topics of noteUse.
+func (g *lagGroup) takeUse(now time.Duration) (topics map[string]bool, used bool) {
 	w := g.watch
 	if w == nil || w.joining {
-		return false
+		return nil, false
 	}
-	used := w.hasMembers || w.used
-	w.used = false
+	topics, used = w.usedTopics, w.hasMembers || w.used
+	w.usedTopics, w.used = nil, false
 	if used && g.sampleFrom == 0 {
 		g.sampleFrom = now + sampleEvery
 	}
-	return used
+	return topics, used
 }
 
 // sampleUse records that a group is in use, and whether it reads topic t.

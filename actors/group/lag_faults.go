@@ -99,7 +99,7 @@ func (l *lagMonitor) findFaults() {
 			g.faults = l.groupFaults(im, g, now)
 		}
 	}
-	l.queueDiscarded(im)
+	l.flushDiscarded()
 	l.storeExpired()
 	l.announceFaults()
 }
@@ -112,7 +112,7 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 		w = &lagWatch{}
 	}
 	reading, faults := w.inUse(now) && !w.joining, map[faultKey]int64{}
-	used := g.takeUse(now)
+	usedTopics, used := g.takeUse(now)
 	for p, offset := range l.positionsOf(g) {
 		t := im.ByGroup[p.log].Topic
 		if p.deleted || t == nil || t.Deletion != nil || t.Mirror.IsCopy() { // the source has a mirror's consumers
@@ -121,7 +121,7 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 		count := im.ExpiredUnread.Get(g.id, t.StoredAs())
 		unsubscribed := w.unsubscribedFrom(p.topic, now)
 		if used && im.AtLeast(cluster.Level8) {
-			l.sampleUse(g, t, count, !unsubscribed)
+			l.sampleUse(g, t, count, !unsubscribed || usedTopics[p.topic])
 		}
 		// Members may read different topics and leave one by one, so the last ones do not speak for a stopped group.
 		if unsubscribed && (w.hasMembers || !count.Established) {
@@ -243,7 +243,7 @@ func (l *lagMonitor) storeExpired() {
 			cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To), cmp.Compare(a.Kind, b.Kind))
 	})
 	change := cluster.UnreadChange{Updates: updates[:min(len(updates), maxUpdatesAtOnce)]}
-	l.storing = ask.Propose(l.box, message.CmdUpdateExpired, change, lagEvery, func(_ json.RawMessage, err error) {
+	l.storing = ask.Propose(l.storeBox, message.CmdUpdateExpired, change, lagEvery, func(_ json.RawMessage, err error) {
 		if err != nil {
 			return
 		}

@@ -299,6 +299,9 @@ func TestDiscardedRecordsAreCounted(t *testing.T) {
 	l := newFaultTest(t, 1)
 	for range 3 { // while the metadata leader does not answer
 		l.Hand(l.monitor, &message.RecordsDiscarded{Group: "g", Log: 5, Discarded: lag.Discarded{Records: 2}})
+		if len(l.monitor.pendingUpdates) == 0 {
+			t.Fatal("the first report waits for a measurement")
+		}
 		l.probe(message.DescribeReplicaReply{})
 	}
 	l.run(2 * sampleEvery)

@@ -33,12 +33,13 @@ const (
 // lagWatch is what the monitor knows about a group that has been used lately, beyond its offsets. All times are monotonic.
 type lagWatch struct {
 	membership
-	active         time.Duration // when the group last had members, or committed
-	inUseUntil     time.Duration // set by repeated commits without members
-	lastMemberless time.Duration // the last such commit; 0 if none
-	commitInterval time.Duration // the longest time between its commits without members; 0 until it advances that way
-	commits        bool          // it has had offsets; some applications never commit
-	used           bool          // it has had stable members or commits since the last measurement
+	active         time.Duration   // when the group last had members, or committed
+	inUseUntil     time.Duration   // set by repeated commits without members
+	lastMemberless time.Duration   // the last such commit; 0 if none
+	commitInterval time.Duration   // the longest time between its commits without members; 0 until it advances that way
+	commits        bool            // it has had offsets; some applications never commit
+	used           bool            // it has had stable members or commits since the last measurement
+	usedTopics     map[string]bool // to which those members subscribed
 	joins          []time.Duration
 	stops          []time.Duration // the last times at which the group became empty, at most lag.ManyJoins
 
@@ -120,7 +121,9 @@ func (l *lagMonitor) setMembers(m *membersChanged) {
 	if m.topics == nil && (m.joining || !m.hasMembers) { // a group that was idle has forgotten its subscriptions
 		w.topics = last
 	}
-	w.used = w.used || (m.hasMembers && !m.joining)
+	if m.hasMembers && !m.joining {
+		w.noteUse(m.topics)
+	}
 	w.inUseUntil, w.lastMemberless, w.commitInterval = 0, 0, 0
 	for range m.Joins {
 		w.joins = append(w.joins[max(len(w.joins)+1-maxJoins, 0):], w.active)
