@@ -18,7 +18,7 @@ type Growth struct {
 	PartitionCount int `json:"partition_count"`
 	// ReadFromStart is true if groups with offsets in the topic get offset 0 in the new partitions.
 	ReadFromStart bool `json:"read_from_start"`
-	// Warning is set if ReadFromStart is false, or if the growth may stop a Kafka Streams application.
+	// Warning is set otherwise.
 	Warning string `json:"warning,omitempty"`
 }
 
@@ -64,16 +64,12 @@ func (svc *TopicService) createPartitions(ctx context.Context, name string, tota
 	if err := responseError(result.ErrorCode, result.ErrorMessage); err != nil {
 		return Growth{}, err
 	}
-	growth := GrowthOf(result, total)
-	if warning := svc.streamsWarning(ctx, name); warning != "" {
-		growth.Warning = strings.TrimPrefix(growth.Warning+". "+warning, ". ")
-	}
-	return growth, nil
+	return GrowthOf(result, total), nil
 }
 
-// streamsWarning names the Kafka Streams applications with internal topics that have offsets in a topic, as far as the user can
+// StreamsWarning names the Kafka Streams applications with internal topics that have offsets in a topic, as far as the user can
 // see them. Streams sizes these topics by its input, and refuses to run if they no longer match.
-func (svc *TopicService) streamsWarning(ctx context.Context, topic string) string {
+func (svc *TopicService) StreamsWarning(ctx context.Context, topic string) string {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
 	internal, _ := svc.Names(ctx) // a hint must not fail the growth
@@ -90,8 +86,9 @@ func (svc *TopicService) streamsWarning(ctx context.Context, topic string) strin
 		return ""
 	}
 	return fmt.Sprintf("these groups look like Kafka Streams applications, which may fail when their input grows: %s. "+
-		"If one fails, stop it, run kafka-streams-application-reset.sh with --input-topics (first with --dry-run), "+
-		"and delete its state directories. It then repeats its output, and loses any state that is older than the input's retention",
+		"It is safer to copy the records to a new, larger topic. Otherwise, reset a failed application with "+
+		"kafka-streams-application-reset.sh and delete its state directories. It then repeats its output, loses state that is "+
+		"older than the input's retention, and splits a key's state between two partitions unless it repartitions",
 		strings.Join(applications, ", "))
 }
 

@@ -115,7 +115,7 @@ const configsTab = (view, name) =>
 
 function addPartitions(view, name) {
   ask(`Add partitions to ${name}`, 'Add', [
-    h('p', 'Keys will map to other partitions than before, and stateful Streams applications will need a reset. Partitions cannot be removed.'),
+    h('p', 'Keys will map to other partitions than before, which can break stateful Kafka Streams applications. Partitions cannot be removed.'),
     field('Partitions to add', input('add', {type: 'number', min: 1, value: 1, required: true})),
   ], async ({add}) => {
     const result = await api('POST', `${topicPath(name)}/partitions`, {body: {add: Number(add)}});

@@ -70,9 +70,10 @@ func Topic() command.Command {
 				},
 			},
 			{
-				Name: "add-partitions", Args: "NAME N", Run: addPartitions, Complete: command.TopicNames,
+				Name: "add-partitions", Args: "NAME N", Run: addPartitions, Confirm: command.AskUnlessCaptured, Complete: command.TopicNames,
 				Spellings: addPartitionsSpellings,
-				Summary:   "add N partitions; keys then map to other partitions, and stateful Streams applications need a reset",
+				Summary:   "add N partitions; keys then map to other partitions",
+				Details:   "If that may break a Kafka Streams application, it first says so, and asks at a terminal.",
 				Example:   "orders 2",
 			},
 			{
@@ -299,11 +300,26 @@ func warnOfDeadLetters(r *command.Run, topic string, change *admin.ConfigChange)
 	}
 }
 
+// confirmGrowth asks only if more partitions may break an application, since they cannot be removed.
+func confirmGrowth(r *command.Run, topic string) error {
+	ctx, cancel := context.WithTimeout(r.Ctx, r.Timeout)
+	defer cancel()
+	warning := r.Client.Topics.StreamsWarning(ctx, topic)
+	if warning == "" {
+		return nil
+	}
+	r.Note("warning: %s", warning)
+	return r.Confirm("add partitions to topic " + topic)
+}
+
 func addPartitions(r *command.Run) error {
 	name := r.CLI.Args().First()
 	add, err := command.ParsePartitions(r.CLI.Args().Get(1))
 	if err != nil || len(add) != 1 || add[0] == 0 {
 		return term.Usage("invalid number of partitions to add: %q; use a positive number", r.CLI.Args().Get(1))
+	}
+	if err := confirmGrowth(r, name); err != nil {
+		return err
 	}
 	growth, err := command.Query(r, func(ctx context.Context) (admin.Growth, error) {
 		return r.Client.Topics.AddPartitions(ctx, name, add[0])
@@ -313,8 +329,7 @@ func addPartitions(r *command.Run) error {
 	}
 	if growth.Warning != "" {
 		r.Note("warning: %s", growth.Warning)
-	}
-	if growth.ReadFromStart {
+	} else {
 		r.Note("groups that read the topic or have offsets in it start the new partitions at offset 0")
 	}
 	return r.Show(struct {
