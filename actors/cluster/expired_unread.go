@@ -152,7 +152,7 @@ func (all ExpiredUnread) HeldBy(im *Image) ExpiredUnread {
 	return slices.DeleteFunc(slices.Clone(all), gone)
 }
 
-// With applies a change. Repeating it counts no expired record twice, unlike discarded ones.
+// With applies a change. If it is repeated, only discarded records are counted again.
 func (all ExpiredUnread) With(change UnreadChange) ExpiredUnread {
 	next := slices.Clone(all)
 	var copied *UnreadCount // the count whose maps this change already owns

@@ -45,7 +45,7 @@ type lagMonitor struct {
 	// See lag_watch.go and lag_faults.go.
 	memberless     int                           // watched groups without members
 	pendingUpdates map[cluster.UnreadUpdate]bool // not stored in the metadata yet
-	discarded      map[discardKey]lag.Discarded  // not in pendingUpdates yet
+	discarded      map[discardKey]lag.Discarded  // not in pendingUpdates yet; zero after a recent report
 	storeBox       *ask.Box                      // a scope that a new measurement does not abort
 	storing        ask.Handle
 	faults         atomic.Pointer[faultReport] // read by /metrics

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -20,26 +21,33 @@ const (
 // noteUse records the subscriptions of members that may be gone by the next measurement.
 func (w *lagWatch) noteUse(topics []string) {
 	w.used = true
-	if w.usedTopics == nil {
-		w.usedTopics = map[string]bool{}
+	if w.recentTopics == nil {
+		w.recentTopics = map[string]time.Duration{}
 	}
-	for _, topic := range topics[:min(len(topics), maxUncommittedTopics-len(w.usedTopics))] {
-		w.usedTopics[topic] = true
+	for _, topic := range topics[:min(len(topics), maxUncommittedTopics-len(w.recentTopics))] {
+		w.recentTopics[topic] = w.active
 	}
 }
 
-// takeUse reports whether the group has had members or commits since the last call, with the topics of noteUse.
-func (g *lagGroup) takeUse(now time.Duration) (topics map[string]bool, used bool) {
+// expectedTopics returns the present and recent subscriptions, in order. A job may read its topics in turn.
+func (w *lagWatch) expectedTopics() []string {
+	topics := slices.AppendSeq(slices.Clone(w.topics), maps.Keys(w.recentTopics))
+	slices.Sort(topics)
+	return slices.Compact(topics)
+}
+
+// takeUse reports whether the group has had members or commits since the last call.
+func (g *lagGroup) takeUse(now time.Duration) bool {
 	w := g.watch
 	if w == nil || w.joining {
-		return nil, false
+		return false
 	}
-	topics, used = w.usedTopics, w.hasMembers || w.used
-	w.usedTopics, w.used = nil, false
+	used := w.hasMembers || w.used
+	w.used = false
 	if used && g.sampleFrom == 0 {
 		g.sampleFrom = now + sampleEvery
 	}
-	return topics, used
+	return used
 }
 
 // sampleUse records that a group is in use, and whether it reads topic t.

@@ -180,18 +180,19 @@ func TestScheduledJob(t *testing.T) {
 }
 
 func TestJobThatReadsTwoTopicsInOneRun(t *testing.T) {
-	l := newFaultTest(t, 1)
+	l := newFaultTest(t, 2)
 	l.commit("a", "g", 1, 10)
 	for range 5 {
 		for _, topics := range [][]string{{"t"}, {"other"}} {
 			l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: membership{hasMembers: true, topics: topics}})
 			l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: membership{topics: topics}})
 		}
+		l.run(0)
 		l.run(time.Hour)
 	}
 	l.stop(10)
 	l.probe(l.expiredTo(1010))
-	if got := l.store(false); got != 1000 {
+	if got := l.store(false); got != 2000 {
 		t.Errorf("%d records are counted", got)
 	}
 }

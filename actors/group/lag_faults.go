@@ -112,7 +112,7 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 		w = &lagWatch{}
 	}
 	reading, faults := w.inUse(now) && !w.joining, map[faultKey]int64{}
-	usedTopics, used := g.takeUse(now)
+	used := g.takeUse(now)
 	for p, offset := range l.positionsOf(g) {
 		t := im.ByGroup[p.log].Topic
 		if p.deleted || t == nil || t.Deletion != nil || t.Mirror.IsCopy() { // the source has a mirror's consumers
@@ -121,7 +121,8 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 		count := im.ExpiredUnread.Get(g.id, t.StoredAs())
 		unsubscribed := w.unsubscribedFrom(p.topic, now)
 		if used && im.AtLeast(cluster.Level8) {
-			l.sampleUse(g, t, count, !unsubscribed || usedTopics[p.topic])
+			_, recent := w.recentTopics[p.topic]
+			l.sampleUse(g, t, count, recent || !unsubscribed)
 		}
 		// Members may read different topics and leave one by one, so the last ones do not speak for a stopped group.
 		if unsubscribed && (w.hasMembers || !count.Established) {

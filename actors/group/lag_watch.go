@@ -33,13 +33,13 @@ const (
 // lagWatch is what the monitor knows about a group that has been used lately, beyond its offsets. All times are monotonic.
 type lagWatch struct {
 	membership
-	active         time.Duration   // when the group last had members, or committed
-	inUseUntil     time.Duration   // set by repeated commits without members
-	lastMemberless time.Duration   // the last such commit; 0 if none
-	commitInterval time.Duration   // the longest time between its commits without members; 0 until it advances that way
-	commits        bool            // it has had offsets; some applications never commit
-	used           bool            // it has had stable members or commits since the last measurement
-	usedTopics     map[string]bool // to which those members subscribed
+	active         time.Duration            // when the group last had members, or committed
+	inUseUntil     time.Duration            // set by repeated commits without members
+	lastMemberless time.Duration            // the last such commit; 0 if none
+	commitInterval time.Duration            // the longest time between its commits without members; 0 until it advances that way
+	commits        bool                     // it has had offsets; some applications never commit
+	used           bool                     // it has had stable members or commits since the last measurement
+	recentTopics   map[string]time.Duration // when members last joined with each topic, for sampleEvery
 	joins          []time.Duration
 	stops          []time.Duration // the last times at which the group became empty, at most lag.ManyJoins
 
@@ -252,6 +252,7 @@ func (l *lagMonitor) prepareWatches(im *cluster.Image) {
 	room := maxUncommitted
 	for _, key := range watched {
 		g := l.groups[key]
+		maps.DeleteFunc(g.watch.recentTopics, func(_ string, at time.Duration) bool { return now-at >= sampleEvery })
 		if w := g.watch; !w.hasMembers {
 			// Only a watch gives a share group's offsets, and the positions in partitions without one.
 			needed := now-w.active <= watchFor || (g.share && l.hasStopped(im, g)) || l.stoppedWithoutOffset(im, g)

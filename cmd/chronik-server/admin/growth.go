@@ -18,7 +18,7 @@ type Growth struct {
 	PartitionCount int `json:"partition_count"`
 	// ReadFromStart is true if groups with offsets in the topic get offset 0 in the new partitions.
 	ReadFromStart bool `json:"read_from_start"`
-	// Warning is set otherwise.
+	// Warning is set if ReadFromStart is false.
 	Warning string `json:"warning,omitempty"`
 }
 
@@ -67,30 +67,36 @@ func (svc *TopicService) createPartitions(ctx context.Context, name string, tota
 	return GrowthOf(result, total), nil
 }
 
-// StreamsWarning names the Kafka Streams applications with internal topics that have offsets in a topic, as far as the user can
-// see them. Streams sizes these topics by its input, and refuses to run if they no longer match.
-func (svc *TopicService) StreamsWarning(ctx context.Context, topic string) string {
+// streamsAdvice follows the names of applications that a growth may break.
+const streamsAdvice = "A new, larger topic is safer. If an application fails, stop it, run kafka-streams-application-reset.sh " +
+	"with --input-topics, and delete its state directories. The application then repeats its output, and loses state that is " +
+	"older than the input's retention. Unless it repartitions, a key's state may split between two partitions"
+
+// StreamsWarning names the Kafka Streams applications with internal topics that have offsets in a topic. Streams sizes these
+// topics by its input, and refuses to run if they no longer match. complete is false if some groups were not checked.
+func (svc *TopicService) StreamsWarning(ctx context.Context, topic string) (warning string, complete bool) {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
-	internal, _ := svc.Names(ctx) // a hint must not fail the growth
+	internal, err := svc.Names(ctx)
+	complete = err == nil && svc.client.Groups.listsAll(ctx)
 	internal = slices.DeleteFunc(internal, func(name string) bool {
 		return !strings.HasSuffix(name, "-repartition") && !strings.HasSuffix(name, "-changelog")
 	})
 	if len(internal) == 0 {
-		return ""
+		return "", complete
 	}
-	groups, _ := svc.client.Groups.List(ctx)
-	offsets, _ := svc.client.Offsets.committedByGroup(ctx, svc.client.Groups.permitted(ctx, acl.Describe, streamsOwners(internal, groups)...))
+	groups, listErr := svc.client.Groups.List(ctx)
+	offsets, err := svc.client.Offsets.committedByGroup(ctx, svc.client.Groups.permitted(ctx, acl.Describe, streamsOwners(internal, groups)...))
 	applications := slices.DeleteFunc(sortedKeys(offsets), func(group string) bool { return byTopic(offsets[group])[topic] == nil })
-	if len(applications) == 0 {
-		return ""
+	if len(applications) > 0 {
+		warning = fmt.Sprintf("these groups look like Kafka Streams applications, which may fail when their input grows: %s. %s",
+			strings.Join(applications, ", "), streamsAdvice)
 	}
-	return fmt.Sprintf("these groups look like Kafka Streams applications, which may fail when their input grows: %s. "+
-		"It is safer to copy the records to a new, larger topic. Otherwise, reset a failed application with "+
-		"kafka-streams-application-reset.sh and delete its state directories. It then repeats its output, loses state that is "+
-		"older than the input's retention, and splits a key's state between two partitions unless it repartitions",
-		strings.Join(applications, ", "))
+	return warning, complete && listErr == nil && err == nil
 }
+
+// StreamsUnchecked is the note for an incomplete StreamsWarning.
+const StreamsUnchecked = "more partitions can break stateful Kafka Streams applications, and not all groups could be checked"
 
 // streamsOwners returns the groups that own topics named GROUP-NAME-SUFFIX. Of several groups that match, the longest name wins.
 func streamsOwners(topics []string, groups []Group) []Group {

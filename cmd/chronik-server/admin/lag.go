@@ -30,6 +30,8 @@ type PartitionLag struct {
 	// plus a share group's records that wait for a retry. They are not lag.
 	Waiting int64 `json:"waiting,omitempty"`
 	DelayMs int64 `json:"delay_ms,omitempty"`
+	// UndelayedEnd is the end of the log if DelayMs is set.
+	UndelayedEnd int64 `json:"-"`
 	// OnlyMarkers is set if the lag is known to consist of transaction markers.
 	OnlyMarkers bool `json:"-"`
 	// Members are the ids of the members that the partition is assigned to.

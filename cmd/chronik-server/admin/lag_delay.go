@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
@@ -13,10 +14,11 @@ func (svc *OffsetService) addDelays(ctx context.Context, offsets []PartitionLag)
 			parts = append(parts, x.TopicPartition)
 		}
 	}
-	ends, _ := svc.client.undelayed().Records.askOffsets(ctx, parts, latest, readUncommitted)
+	slices.SortFunc(parts, TopicPartition.compare) // the offsets may be those of several groups
+	ends, _ := svc.client.undelayed().Records.askOffsets(ctx, slices.Compact(parts), latest, readUncommitted)
 	for i := range offsets {
 		if x, end := &offsets[i], ends[offsets[i].TopicPartition]; end.Timestamp > 0 {
-			x.DelayMs = end.Timestamp
+			x.DelayMs, x.UndelayedEnd = end.Timestamp, end.Offset
 			x.Waiting += max(end.Offset-max(x.EndOffset, x.Offset), 0)
 		}
 	}

@@ -309,7 +309,7 @@ func (svc *GroupService) Explain(ctx context.Context, d *GroupDescription) {
 }
 
 func (x PartitionLag) beyondEnd() bool {
-	return x.EndOffset >= 0 && x.Offset > x.EndOffset && x.DelayMs == 0
+	return x.EndOffset >= 0 && x.Offset > max(x.EndOffset, x.UndelayedEnd)
 }
 
 // markUnavailable records that a partition with an offset has not answered, so that a count of 0 proves nothing.

@@ -162,7 +162,8 @@ func (svc *OffsetService) fillBacklogs(ctx context.Context, offsets groupOffsets
 	logs := svc.logsOf(ctx, offsets)
 	deleted, anyDeleted := map[string]map[TopicPartition]int64{}, map[TopicPartition]int64{}
 	incomplete := map[string]bool{}
-	ahead := map[TopicPartition][]*GroupBacklog{} // groups beyond the end that consumers see
+	var ahead []PartitionLag // beyond the end that consumers see, which a delay holds back
+	var aheadGroups []string
 	for name, own := range offsets {
 		total, unavailable := logs.totalLag(own)
 		err = cmp.Or(err, unavailable)
@@ -179,11 +180,17 @@ func (svc *OffsetService) fillBacklogs(ctx context.Context, offsets groupOffsets
 			case o.offset < log.start:
 				deleted[name][p], anyDeleted[p] = o.offset, o.offset
 			case o.offset > log.end:
-				ahead[p] = append(ahead[p], rows[name])
+				ahead = append(ahead, PartitionLag{TopicPartition: p, Offset: o.offset, EndOffset: log.end})
+				aheadGroups = append(aheadGroups, name)
 			}
 		}
 	}
-	svc.countBeyondEnd(ctx, ahead)
+	svc.addDelays(ctx, ahead)
+	for i, x := range ahead {
+		if x.beyondEnd() {
+			rows[aheadGroups[i]].BeyondEnd++
+		}
+	}
 	req := admincall.LagFactsRequest{Groups: sortedKeys(offsets), Partitions: byTopic(anyDeleted)}
 	nodes := svc.client.Groups.lagFacts(ctx, req, AllNodes)
 	inTopic := func(counts map[string]int64, total int64) int64 {
@@ -200,23 +207,6 @@ func (svc *OffsetService) fillBacklogs(ctx context.Context, offsets groupOffsets
 		}
 	}
 	return err
-}
-
-// countBeyondEnd counts each partition for its groups, unless a delay hides the partition's true end.
-func (svc *OffsetService) countBeyondEnd(ctx context.Context, ahead map[TopicPartition][]*GroupBacklog) {
-	if len(ahead) == 0 {
-		return
-	}
-	var partitions []PartitionLag
-	for p := range ahead {
-		partitions = append(partitions, PartitionLag{TopicPartition: p})
-	}
-	svc.addDelays(ctx, partitions)
-	for _, x := range slices.DeleteFunc(partitions, func(x PartitionLag) bool { return x.DelayMs > 0 }) {
-		for _, row := range ahead[x.TopicPartition] {
-			row.BeyondEnd++
-		}
-	}
 }
 
 // TopicConsumer is a group's use of one topic. Unknown numbers are -1.

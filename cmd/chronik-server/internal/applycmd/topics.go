@@ -187,8 +187,11 @@ func (p *plan) resize(t topicDiff) *change {
 	growth, err := command.Query(p.r, func(ctx context.Context) (admin.Growth, error) {
 		return p.r.Client.Topics.CheckGrow(ctx, t.Name, want)
 	})
-	if warning := p.r.Client.Topics.StreamsWarning(p.r.Ctx, t.Name); warning != "" {
+	switch warning, complete := p.r.Client.Topics.StreamsWarning(p.r.Ctx, t.Name); {
+	case warning != "":
 		c.Warnings = append(c.Warnings, warning)
+	case !complete:
+		c.Warnings = append(c.Warnings, admin.StreamsUnchecked)
 	}
 	if growth.Warning != "" {
 		c.Warnings = append(c.Warnings, growth.Warning)

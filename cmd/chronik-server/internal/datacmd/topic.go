@@ -73,7 +73,7 @@ func Topic() command.Command {
 				Name: "add-partitions", Args: "NAME N", Run: addPartitions, Confirm: command.AskUnlessCaptured, Complete: command.TopicNames,
 				Spellings: addPartitionsSpellings,
 				Summary:   "add N partitions; keys then map to other partitions",
-				Details:   "If that may break a Kafka Streams application, it first says so, and asks at a terminal.",
+				Details:   "If it finds a Kafka Streams application that this may break, it warns first. At a terminal, with table output, it also asks.",
 				Example:   "orders 2",
 			},
 			{
@@ -304,7 +304,10 @@ func warnOfDeadLetters(r *command.Run, topic string, change *admin.ConfigChange)
 func confirmGrowth(r *command.Run, topic string) error {
 	ctx, cancel := context.WithTimeout(r.Ctx, r.Timeout)
 	defer cancel()
-	warning := r.Client.Topics.StreamsWarning(ctx, topic)
+	warning, complete := r.Client.Topics.StreamsWarning(ctx, topic)
+	if !complete {
+		r.Note("%s", admin.StreamsUnchecked)
+	}
 	if warning == "" {
 		return nil
 	}

@@ -226,7 +226,7 @@ func (d *diagnosis) caughtUp() *Finding {
 		return f
 	}
 	f.Text += fmt.Sprintf("; it has no offset in %s, so it is unknown whether it read the deleted records there", names(emptied))
-	if slices.ContainsFunc(d.Partitions, func(p Partition) bool { return p.Offset >= 0 }) { // these may predate its subscription
+	if slices.ContainsFunc(d.Partitions, func(p Partition) bool { return p.Offset >= 0 }) { // the records may predate its subscription
 		return f
 	}
 	f.Cause = Unknown
@@ -306,7 +306,11 @@ func (d *diagnosis) recovery() remedy.Advice {
 }
 
 func (d *diagnosis) rebalancing() *Finding {
-	if !slices.Contains([]string{"PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "NotReady"}, d.State) {
+	if d.State == "NotReady" {
+		return found(Rebalancing, "the group's topology is not ready").
+			advise("read the application's log; a topic may be missing, or have another number of partitions than the topology needs")
+	}
+	if !slices.Contains([]string{"PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"}, d.State) {
 		return nil
 	}
 	return found(Rebalancing, "the group is rebalancing (%s)", d.State).

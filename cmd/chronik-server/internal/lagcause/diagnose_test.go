@@ -87,7 +87,8 @@ func TestDiagnose(t *testing.T) {
 			p.Unread = 0
 			f.Partitions = append(f.Partitions, Partition{Topic: "t", Index: 1, Offset: -1, End: 500})
 		}, "{caught_up the group has nothing left to read; it has no offset in t-1"},
-		"even": {func(f *Facts, p *Partition) { f.Consumed["t"], p.Produced = 10, 10 }, "it does not catch up"},
+		"broken topology": {func(f *Facts, _ *Partition) { f.State = "NotReady" }, "topology is not ready"},
+		"even":            {func(f *Facts, p *Partition) { f.Consumed["t"], p.Produced = 10, 10 }, "it does not catch up"},
 	} {
 		f := Facts{Group: "g", State: "Stable", Measured: true, Members: []Member{{Assigned: 1}}, Consumed: map[string]float64{},
 			Partitions: []Partition{{Topic: "t", Offset: 100, Next: 100, End: 1100, Unread: 1000, Age: time.Minute, Owners: []int{0}, Produced: -1}}}

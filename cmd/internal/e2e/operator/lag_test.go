@@ -97,6 +97,9 @@ var lagCases = []struct {
 					c.Error(line)
 				}
 			}
+			c.commit(6)
+			c.says("beyond_end")
+			c.commit(5)
 		}
 	}},
 	{"orphaned", "--partitions 1", func(c lagCase, _ *e2e.Node) func() {
