@@ -231,7 +231,7 @@ func significant(v float64) string {
 }
 
 // report prints the results with their verdicts, and returns those lines. With publish, it also replaces the
-// experiment's section in the manual.
+// experiment's section in the manual, except under -short.
 func (e experiment) report(t *testing.T, all samples, publish bool) string {
 	results := e.results(all)
 	lines := verdictLines(results)
@@ -242,7 +242,7 @@ func (e experiment) report(t *testing.T, all samples, publish bool) string {
 			t.Errorf("%s, %s: %s", e.name, r.what, r.verdict)
 		}
 	}
-	if publish {
+	if publish && !testing.Short() {
 		file := e2e.ManualPage("internals/benchmarks.md")
 		before, _, after := cutSection(t, e2e.ReadText(t, file), e.name)
 		setup := measuredSetup(t)
