@@ -217,11 +217,7 @@ func (r *memoryRun) write() {
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(1<<20), kgo.MaxBufferedBytes(32<<20),
 		kgo.BrokerMaxWriteBytes(2<<20))
 	defer cl.Close()
-	timeout := memoryTimeout
-	if r.bucket != nil { // segment.ms gives each small record a segment of its own: 400,000 in all, with 1 GiB
-		timeout *= 3
-	}
-	ctx, cancel := context.WithTimeout(r.t.Context(), timeout)
+	ctx, cancel := context.WithTimeout(r.t.Context(), memoryTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var failure error
