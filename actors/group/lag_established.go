@@ -1,7 +1,6 @@
 package group
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -18,20 +17,36 @@ const (
 	samplesNeeded = 4
 )
 
-// noteUse records the subscriptions of members that may be gone by the next measurement.
-func (w *lagWatch) noteUse(topics []string) {
-	w.used = true
-	if w.recentTopics == nil {
-		w.recentTopics = map[string]time.Duration{}
+// noteUse records the present members' subscriptions, at each measurement and before the members change. A job may read its
+// topics in turn, so each topic has its own time.
+func (w *lagWatch) noteUse(now time.Duration) {
+	if !w.hasMembers || w.joining {
+		return
 	}
-	for _, topic := range topics[:min(len(topics), maxUncommittedTopics-len(w.recentTopics))] {
-		w.recentTopics[topic] = w.active
+	w.used = true
+	if w.subscribedAt == nil {
+		w.subscribedAt = map[string]time.Duration{}
+	}
+	for _, topic := range w.topics {
+		if _, known := w.subscribedAt[topic]; known || len(w.subscribedAt) < maxUncommittedTopics {
+			w.subscribedAt[topic] = now
+		}
 	}
 }
 
-// expectedTopics returns the present and recent subscriptions, in order. A job may read its topics in turn.
-func (w *lagWatch) expectedTopics() []string {
-	topics := slices.AppendSeq(slices.Clone(w.topics), maps.Keys(w.recentTopics))
+func (w *lagWatch) subscribedLately(topic string, now time.Duration) bool {
+	at, known := w.subscribedAt[topic]
+	return known && now-at < sampleEvery
+}
+
+// expectedTopics returns the present and recent subscriptions, in order.
+func (w *lagWatch) expectedTopics(now time.Duration) []string {
+	topics := slices.Clone(w.topics)
+	for topic := range w.subscribedAt {
+		if w.subscribedLately(topic, now) {
+			topics = append(topics, topic)
+		}
+	}
 	slices.Sort(topics)
 	return slices.Compact(topics)
 }
@@ -42,7 +57,7 @@ func (g *lagGroup) takeUse(now time.Duration) bool {
 	if w == nil || w.joining {
 		return false
 	}
-	used := w.hasMembers || w.used
+	used := w.used
 	w.used = false
 	if used && g.sampleFrom == 0 {
 		g.sampleFrom = now + sampleEvery

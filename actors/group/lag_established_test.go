@@ -179,20 +179,41 @@ func TestScheduledJob(t *testing.T) {
 	}
 }
 
-func TestJobThatReadsTwoTopicsInOneRun(t *testing.T) {
-	l := newFaultTest(t, 2)
-	l.commit("a", "g", 1, 10)
-	for range 5 {
-		for _, topics := range [][]string{{"t"}, {"other"}} {
-			l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: membership{hasMembers: true, topics: topics}})
-			l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: membership{topics: topics}})
+func TestJobThatReadsTwoTopicsInTurn(t *testing.T) {
+	lengths := []time.Duration{0, lagEvery, 20 * time.Minute, 40 * time.Minute}
+	for _, first := range lengths {
+		for _, second := range lengths {
+			l := newFaultTest(t, 2)
+			l.commit("a", "g", 1, 10)
+			end := message.DescribeReplicaReply{HighWatermark: 10}
+			wait := func(d time.Duration) {
+				for range d / lagEvery {
+					l.probe(end)
+					l.store(false)
+				}
+			}
+			read := func(topic string, d time.Duration) {
+				l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: membership{hasMembers: true, topics: []string{topic}}})
+				wait(d)
+				l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: membership{topics: []string{topic}}})
+			}
+			for run := range 5 {
+				read("t", first)
+				if run == 4 && second > uncommittedFor { // a record arrives after the job has left the topic
+					read("other", time.Minute)
+					end.HighWatermark++
+				}
+				read("other", second)
+				wait(time.Minute)
+				l.Passed += time.Hour
+				wait(lagEvery)
+			}
+			l.stop(10)
+			l.probe(l.expiredTo(1010))
+			l.expectFault(faultUncommitted, false)
+			if got := l.store(false); got != 2000 {
+				t.Errorf("%v and %v: %d records are counted", first, second, got)
+			}
 		}
-		l.run(0)
-		l.run(time.Hour)
-	}
-	l.stop(10)
-	l.probe(l.expiredTo(1010))
-	if got := l.store(false); got != 2000 {
-		t.Errorf("%d records are counted", got)
 	}
 }

@@ -121,9 +121,9 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 		count := im.ExpiredUnread.Get(g.id, t.StoredAs())
 		unsubscribed := w.unsubscribedFrom(p.topic, now)
 		if used && im.AtLeast(cluster.Level8) {
-			_, recent := w.recentTopics[p.topic]
-			l.sampleUse(g, t, count, recent || !unsubscribed)
+			l.sampleUse(g, t, count, !unsubscribed || w.subscribedLately(p.topic, now))
 		}
+		l.updatePosition(w, count, p)
 		// Members may read different topics and leave one by one, so the last ones do not speak for a stopped group.
 		if unsubscribed && (w.hasMembers || !count.Established) {
 			continue
@@ -131,7 +131,6 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 		if !w.hasMembers && g.acknowledgedSinceUse(count) {
 			continue
 		}
-		l.updatePosition(w, count, p)
 		expired := func(r lag.Retention, from, to int64) {
 			from, to = max(from, r.From, count.CountedTo[p.partition]), min(to, r.To)
 			if from < to {
@@ -156,7 +155,7 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 		}
 		if reading {
 			w.partitionFaults(p, offset, now, func(k faultKind) { faults[faultKey{k, g.id, p.topic}]++ })
-		} else if w.ranWithoutCommit(p, offset, w.active) { // a job that may skip these records at each start
+		} else if w.ranWithoutCommit(p, offset, w.subscribedAt[p.topic]) { // a job that may skip these records at each start
 			faults[faultKey{faultUncommitted, g.id, p.topic}]++
 		}
 	}

@@ -272,7 +272,7 @@ func TestJobThatSkipsAPartition(t *testing.T) {
 				l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: m})
 				l.probe(message.DescribeReplicaReply{HighWatermark: kafka.Offset(10 + run)})
 				l.store(false)
-				if run == 0 || run >= alarmFrom {
+				if run == 0 || run > alarmFrom || (run == alarmFrom && !m.joining) {
 					l.expectFault(faultUncommitted, run > 0)
 				}
 			}

@@ -36,7 +36,7 @@ func (l *lagMonitor) findUncommitted(im *cluster.Image, g *lagGroup, room *int) 
 	for at, first := range storedPositions(im, g.id) {
 		add(at, first)
 	}
-	for _, name := range w.expectedTopics() {
+	for _, name := range w.expectedTopics(l.node.Env.Clock.Monotonic()) {
 		t := im.Topics[name]
 		if t == nil {
 			continue

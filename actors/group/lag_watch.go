@@ -39,7 +39,7 @@ type lagWatch struct {
 	commitInterval time.Duration            // the longest time between its commits without members; 0 until it advances that way
 	commits        bool                     // it has had offsets; some applications never commit
 	used           bool                     // it has had stable members or commits since the last measurement
-	recentTopics   map[string]time.Duration // when members last joined with each topic, for sampleEvery
+	subscribedAt   map[string]time.Duration // by topic: when members last subscribed to it
 	joins          []time.Duration
 	stops          []time.Duration // the last times at which the group became empty, at most lag.ManyJoins
 
@@ -116,13 +116,11 @@ func (l *lagMonitor) setMembers(m *membersChanged) {
 	if w.hasMembers && !m.hasMembers {
 		w.stops = append(w.stops[max(len(w.stops)+1-lag.ManyJoins, 0):], w.active)
 	}
+	w.noteUse(w.active)
 	last := w.topics
 	w.membership = m.membership
 	if m.topics == nil && (m.joining || !m.hasMembers) { // a group that was idle has forgotten its subscriptions
 		w.topics = last
-	}
-	if m.hasMembers && !m.joining {
-		w.noteUse(m.topics)
 	}
 	w.inUseUntil, w.lastMemberless, w.commitInterval = 0, 0, 0
 	for range m.Joins {
@@ -252,7 +250,8 @@ func (l *lagMonitor) prepareWatches(im *cluster.Image) {
 	room := maxUncommitted
 	for _, key := range watched {
 		g := l.groups[key]
-		maps.DeleteFunc(g.watch.recentTopics, func(_ string, at time.Duration) bool { return now-at >= sampleEvery })
+		g.watch.noteUse(now)
+		maps.DeleteFunc(g.watch.subscribedAt, func(topic string, _ time.Duration) bool { return im.Topics[topic] == nil })
 		if w := g.watch; !w.hasMembers {
 			// Only a watch gives a share group's offsets, and the positions in partitions without one.
 			needed := now-w.active <= watchFor || (g.share && l.hasStopped(im, g)) || l.stoppedWithoutOffset(im, g)
