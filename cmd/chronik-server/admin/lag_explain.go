@@ -369,6 +369,9 @@ func (d *GroupDescription) facts(partitions []PartitionLag, nodes *nodeLagFacts)
 			p.Overtaken = (x.Offset < x.StartOffset || resumed) && x.StartOffset < x.EndOffset && d.Type != "share"
 			p.Deleted = log.Retention.Unexplained(max(x.Offset, count.CountedTo[x.Partition]), x.StartOffset)
 		}
+		if p.BeyondEnd {
+			p.End = max(p.End, x.UndelayedEnd)
+		}
 		if x.OnlyMarkers {
 			p.Unread = 0
 		}

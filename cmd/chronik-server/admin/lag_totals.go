@@ -162,7 +162,7 @@ func (svc *OffsetService) fillBacklogs(ctx context.Context, offsets groupOffsets
 	logs := svc.logsOf(ctx, offsets)
 	deleted, anyDeleted := map[string]map[TopicPartition]int64{}, map[TopicPartition]int64{}
 	incomplete := map[string]bool{}
-	var ahead []PartitionLag // beyond the end that consumers see, which a delay holds back
+	var ahead []PartitionLag // beyond the visible end; a delayed topic has more records
 	var aheadGroups []string
 	for name, own := range offsets {
 		total, unavailable := logs.totalLag(own)

@@ -187,10 +187,11 @@ func (p *plan) resize(t topicDiff) *change {
 	growth, err := command.Query(p.r, func(ctx context.Context) (admin.Growth, error) {
 		return p.r.Client.Topics.CheckGrow(ctx, t.Name, want)
 	})
-	switch warning, complete := p.r.Client.Topics.StreamsWarning(p.r.Ctx, t.Name); {
-	case warning != "":
+	warning, complete := p.r.Client.Topics.StreamsWarning(p.r.Ctx, t.Name)
+	if warning != "" {
 		c.Warnings = append(c.Warnings, warning)
-	case !complete:
+	}
+	if !complete {
 		c.Warnings = append(c.Warnings, admin.StreamsUnchecked)
 	}
 	if growth.Warning != "" {

@@ -308,7 +308,7 @@ func (d *diagnosis) recovery() remedy.Advice {
 func (d *diagnosis) rebalancing() *Finding {
 	if d.State == "NotReady" {
 		return found(Rebalancing, "the group's topology is not ready").
-			advise("read the application's log; a topic may be missing, or have another number of partitions than the topology needs")
+			advise("read the application's log; a topic may be missing, or have the wrong number of partitions")
 	}
 	if !slices.Contains([]string{"PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"}, d.State) {
 		return nil

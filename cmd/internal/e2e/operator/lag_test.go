@@ -98,7 +98,7 @@ var lagCases = []struct {
 				}
 			}
 			c.commit(6)
-			c.says("beyond_end")
+			c.says("beyond_end", "(6, but the end is 5)")
 			c.commit(5)
 		}
 	}},
