@@ -91,17 +91,34 @@ func (l *lagMonitor) findFaults() {
 	now, im := l.node.Env.Clock.Monotonic(), l.node.View.Image()
 	for _, g := range l.groups {
 		g.faults = nil
-		if w := g.watch; w != nil {
+		switch w := g.watch; {
+		case g.dormant(im, now):
+			g.takeUse(now)
+		case w != nil:
 			l.endMeasurement(g, now)
 			g.faults = l.groupFaults(im, g, now)
 			maps.DeleteFunc(w.jumps, func(p *lagPartition, _ []jump) bool { return p.known || p.deleted })
-		} else if l.hasStopped(im, g) || l.offsetsExpireSoon(g) {
+		case l.hasStopped(im, g) || l.offsetsExpireSoon(g):
 			g.faults = l.groupFaults(im, g, now)
 		}
 	}
 	l.flushDiscarded()
 	l.storeExpired()
 	l.announceFaults()
+}
+
+// dormant reports whether a measurement can skip a group's partitions, as after a single commit. A cluster may have very many
+// such groups, and they can have neither a fault nor a sample.
+func (g *lagGroup) dormant(im *cluster.Image, now time.Duration) bool {
+	if len(im.ExpiredUnread.Of(g.id)) > 0 {
+		return false
+	}
+	w := g.watch
+	if w == nil {
+		return true
+	}
+	sampleDue := w.used && g.sampleFrom != 0 && now >= g.sampleFrom
+	return !sampleDue && !w.inUse(now) && len(w.joins)+len(w.topics)+len(w.jumps) == 0
 }
 
 // groupFaults returns all faults of a group that is in use. Of a stopped group, it returns those about retention

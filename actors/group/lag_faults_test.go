@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"chronik/actors/actortest/suite"
 	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/health"
@@ -177,6 +178,23 @@ func TestStoppedGroup(t *testing.T) {
 			l.expectFault(faultExpiring, false)
 			l.expectFault(faultExpired, false)
 		})
+	}
+}
+
+func TestSingleCommitCostsNothingPerPartition(t *testing.T) {
+	suite.CountsAllocations(t)
+	allocations := func(partitions int) float64 {
+		l := newLagTest(t, partitions)
+		l.commit("a", "g", partitions, 3)
+		l.monitor.watch(l.monitor.groups[lagKey{"a", "g"}])
+		l.measure()
+		return testing.AllocsPerRun(10, func() {
+			l.monitor.prepareWatches(l.Node.View.Image())
+			l.monitor.findFaults()
+		})
+	}
+	if few, many := allocations(1), allocations(100); many > few {
+		t.Errorf("%v allocations with 1 partition, and %v with 100", few, many)
 	}
 }
 

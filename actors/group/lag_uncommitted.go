@@ -17,8 +17,11 @@ func (l *lagMonitor) findUncommitted(im *cluster.Image, g *lagGroup, room *int) 
 	w.commits = w.commits || g.hasOffsets()
 	before := w.uncommitted
 	w.uncommitted = nil
-	committed := l.committedTargets(g)
+	var committed targetSet // built on demand: most idle groups have no subscription
 	add := func(at lagTarget, first int64) {
+		if committed == nil {
+			committed = l.committedTargets(g)
+		}
 		if _, added := w.uncommitted[l.partitions[at]]; added || *room == 0 || committed.has(at) {
 			return
 		}
