@@ -128,8 +128,9 @@ func (p replay) measure(r *turnRun) {
 	r.create(benchTopic, int32(p.partitions), nil)
 	r.awaitIdle()
 	before := bytesWritten(r.t, r.broker.pids[0])
+	size := max(r.run.bytes(p.gb), 525e6) // with less, the records of small partitions stay in the node's memory
 	// 20 connections divide the partitions evenly.
-	f := r.load("produce", benchTopic, "--connections", "20", "--batch", fmt.Sprint(p.batch), "--bytes", fmt.Sprint(r.run.bytes(p.gb)))
+	f := r.load("produce", benchTopic, "--connections", "20", "--batch", fmt.Sprint(p.batch), "--bytes", fmt.Sprint(size))
 	if r.side == sideChronik {
 		r.record(figureIdle, r.awaitDefragmentation().Seconds())
 		r.record(figureWritten, float64(bytesWritten(r.t, r.broker.pids[0])-before)/float64(f.TotalBytes))
