@@ -83,6 +83,7 @@ func (g *lagGroup) hasOffsets() bool { return len(g.offsets) > 0 || g.packed != 
 type lagPartition struct {
 	lagTarget
 	groups     int
+	next       *lagPartition // see partitionAfter; it may have been released
 	log        wal.GroupID
 	known      bool // start and end are valid
 	deleted    bool

@@ -93,7 +93,7 @@ func (l *lagMonitor) findFaults() {
 		g.faults = nil
 		switch w := g.watch; {
 		case g.dormant(im, now):
-			g.takeUse(now)
+			g.takeUse(now) // starts the wait for its first sample
 		case w != nil:
 			l.endMeasurement(g, now)
 			g.faults = l.groupFaults(im, g, now)
@@ -118,7 +118,8 @@ func (g *lagGroup) dormant(im *cluster.Image, now time.Duration) bool {
 		return true
 	}
 	sampleDue := w.used && g.sampleFrom != 0 && now >= g.sampleFrom
-	return !sampleDue && !w.inUse(now) && len(w.joins)+len(w.topics)+len(w.jumps) == 0
+	hadConsumers := len(w.joins)+len(w.topics)+len(w.jumps) > 0
+	return !sampleDue && !hadConsumers && !w.inUse(now)
 }
 
 // groupFaults returns all faults of a group that is in use. Of a stopped group, it returns those about retention
@@ -141,8 +142,14 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 			l.sampleUse(g, t, count, !unsubscribed || w.subscribedLately(p.topic, now))
 		}
 		l.updatePosition(w, count, p)
+		// A job may skip these records at each start, so the alarm lasts between its runs in the topic.
+		ranAt, ran := w.subscribedAt[p.topic]
+		skipping := ran && w.ranWithoutCommit(p, offset, ranAt)
 		// Members may read different topics and leave one by one, so the last ones do not speak for a stopped group.
 		if unsubscribed && (w.hasMembers || !count.Established) {
+			if skipping && count.Established {
+				faults[faultKey{faultUncommitted, g.id, p.topic}]++
+			}
 			continue
 		}
 		if !w.hasMembers && g.acknowledgedSinceUse(count) {
@@ -172,7 +179,7 @@ func (l *lagMonitor) groupFaults(im *cluster.Image, g *lagGroup, now time.Durati
 		}
 		if reading {
 			w.partitionFaults(p, offset, now, func(k faultKind) { faults[faultKey{k, g.id, p.topic}]++ })
-		} else if w.ranWithoutCommit(p, offset, w.subscribedAt[p.topic]) { // a job that may skip these records at each start
+		} else if skipping {
 			faults[faultKey{faultUncommitted, g.id, p.topic}]++
 		}
 	}
@@ -320,7 +327,8 @@ func (f fault) condition() health.Condition {
 			"shows the reset that recovers them. Afterwards run %s, or delete the group if it is no longer used",
 			config.Quote(f.group), acknowledge)
 	case faultExpiring, faultUncommitted, faultOffsetsExpiring:
-		return c.Advise("%s; if the group has stopped for good, delete it or run %s", why, acknowledge)
+		return c.Advise("%s; if the group has stopped for good, delete it or run %s; if it has left the topic, delete its offsets there",
+			why, acknowledge)
 	}
 	return c.Advise("%s", why)
 }

@@ -2,6 +2,7 @@ package group
 
 import (
 	"maps"
+	"math/rand/v2"
 	"os"
 	"slices"
 	"strconv"
@@ -198,6 +199,22 @@ func TestSingleCommitCostsNothingPerPartition(t *testing.T) {
 	}
 }
 
+func TestPackedGroupsFindTheirPartitions(t *testing.T) {
+	l, random := newLagTest(t, 1), rand.New(rand.NewPCG(1, 1))
+	for range 500 {
+		key, own := lagKey{"a", strconv.Itoa(random.IntN(3))}, map[int32]committed{}
+		for range 3 {
+			own[random.Int32N(4)] = committed{TopicID: [16]byte{byte(random.IntN(2))}}
+		}
+		l.Hand(l.monitor, &offsetsPacked{Key: key, Offsets: offsetTable{"t": own}.pack()})
+		for p := range l.monitor.offsetsOf(l.monitor.groups[key]) {
+			if c, ok := own[p.partition]; !ok || c.TopicID != p.stored || l.monitor.partitions[p.lagTarget] != p {
+				t.Fatalf("%+v for %v", p, own)
+			}
+		}
+	}
+}
+
 func TestRewriteIsNoCommit(t *testing.T) {
 	m := newMachine("g", nil, nil)
 	m.offsets.reporting = true
@@ -296,6 +313,9 @@ func TestJobThatSkipsAPartition(t *testing.T) {
 			}
 			l.Passed += every
 		}
+		l.Hand(l.monitor, &membersChanged{Key: lagKey{"a", "g"}, membership: membership{hasMembers: true, topics: []string{"other"}}})
+		l.probe(message.DescribeReplicaReply{HighWatermark: 30})
+		l.expectFault(faultUncommitted, every > time.Minute) // once it is established
 	}
 }
 

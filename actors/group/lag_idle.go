@@ -14,13 +14,27 @@ func (l *lagMonitor) offsetsOf(g *lagGroup) iter.Seq2[*lagPartition, int64] {
 			}
 		}
 		for topic, partitions := range g.packed.topics() {
+			var p *lagPartition
 			for partition, c := range partitions.all() {
-				if !yield(l.partitions[lagTarget{topicPartition{topic, partition}, c.TopicID}], c.Offset) {
+				p = l.partitionAfter(p, lagTarget{topicPartition{topic, partition}, c.TopicID})
+				if !yield(p, c.Offset) {
 					return
 				}
 			}
 		}
 	}
+}
+
+// partitionAfter looks up a partition that follows another of its topic; previous may be nil. The groups of a topic mostly
+// have the same partitions, so remembering the successor saves most lookups.
+func (l *lagMonitor) partitionAfter(previous *lagPartition, at lagTarget) *lagPartition {
+	if previous == nil {
+		return l.partitions[at]
+	}
+	if p := previous.next; p == nil || p.groups == 0 || p.partition != at.partition || p.stored != at.stored {
+		previous.next = l.partitions[at]
+	}
+	return previous.next
 }
 
 // positionsOf yields a group's offsets and, if it is watched, the first offsets of its partitions without one.

@@ -39,7 +39,7 @@ type lagWatch struct {
 	commitInterval time.Duration            // the longest time between its commits without members; 0 until it advances that way
 	commits        bool                     // it has had offsets; some applications never commit
 	used           bool                     // it has had stable members or commits since the last measurement
-	subscribedAt   map[string]time.Duration // by topic: when members last subscribed to it
+	subscribedAt   map[string]time.Duration // by topic: the last time that a member was subscribed
 	joins          []time.Duration
 	stops          []time.Duration // the last times at which the group became empty, at most lag.ManyJoins
 
