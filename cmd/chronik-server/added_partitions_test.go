@@ -87,5 +87,6 @@ func TestGrowthNamesStreamsApplications(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeFiles(t, map[string]string{"file": `{"topics":[{"name":"t","partitions":3}]}`})
 	s.ok("apply -f file --yes", "input grows: plain-counts. ")
-	s.warnings("topic add-partitions u 1", "input grows: other. ", "--input-topics", "about to add partitions")
+	s.warnings("topic add-partitions u 1 --dry-run", "input grows: other. ", "--input-topics")
+	s.ok("topic add-partitions u 1", "now has 2 partitions")
 }

@@ -70,8 +70,8 @@ func (svc *TopicService) createPartitions(ctx context.Context, name string, tota
 // streamsAdvice follows the names of applications that a growth may break.
 const streamsAdvice = "A new, larger topic is safer. If an application fails, stop it, wait until its group is empty, " +
 	"run kafka-streams-application-reset.sh with --input-topics, and delete its state directories. " +
-	"The application then repeats its output, and loses state that is " +
-	"older than the input's retention. Unless it repartitions, a key's state may split between two partitions"
+	"The application then repeats its output, and loses state that is older than the input's retention. " +
+	"Unless it repartitions, a key's state may split between two partitions"
 
 // StreamsWarning names the Kafka Streams applications with internal topics that have offsets in a topic. Streams sizes these
 // topics by its input, and refuses to run if they no longer match. complete is false if some groups were not checked.
@@ -97,8 +97,8 @@ func (svc *TopicService) StreamsWarning(ctx context.Context, topic string) (warn
 }
 
 // StreamsUnchecked is the note for an incomplete StreamsWarning.
-const StreamsUnchecked = "more partitions can break stateful Kafka Streams applications, and not all groups could be checked; " +
-	"an administrator sees them all"
+const StreamsUnchecked = "more partitions can break stateful Kafka Streams applications, and not all groups could be checked: " +
+	"that needs Describe on the cluster, and an answer from every coordinator"
 
 // streamsOwners returns the groups that own topics named GROUP-NAME-SUFFIX. Of several groups that match, the longest name wins.
 func streamsOwners(topics []string, groups []Group) []Group {

@@ -259,6 +259,15 @@ func (svc *TopicService) awaitPartitions(ctx context.Context, topic string, read
 
 // AddPartitions adds partitions to a topic.
 func (svc *TopicService) AddPartitions(ctx context.Context, name string, add int32) (Growth, error) {
+	return svc.growBy(ctx, name, add, svc.Grow)
+}
+
+// CheckAddPartitions returns what AddPartitions would do.
+func (svc *TopicService) CheckAddPartitions(ctx context.Context, name string, add int32) (Growth, error) {
+	return svc.growBy(ctx, name, add, svc.CheckGrow)
+}
+
+func (svc *TopicService) growBy(ctx context.Context, name string, add int32, grow func(context.Context, string, int) (Growth, error)) (Growth, error) {
 	t, err := svc.userTopic(ctx, name, "add partitions to")
 	if err != nil {
 		return Growth{}, err
@@ -267,7 +276,7 @@ func (svc *TopicService) AddPartitions(ctx context.Context, name string, add int
 	if add < 1 || total != int(int32(total)) {
 		return Growth{}, fail(ErrInvalid, "cannot add %d partitions to a topic that has %d", add, len(t.Partitions))
 	}
-	return svc.Grow(ctx, name, total)
+	return grow(ctx, name, total)
 }
 
 // CheckDelete returns an error if a topic does not exist, is internal, or has deletion protection.

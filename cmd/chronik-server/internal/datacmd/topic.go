@@ -70,10 +70,11 @@ func Topic() command.Command {
 				},
 			},
 			{
-				Name: "add-partitions", Args: "NAME N", Run: addPartitions, Confirm: command.AskUnlessCaptured, Complete: command.TopicNames,
+				Name: "add-partitions", Args: "NAME N", Run: addPartitions, Complete: command.TopicNames,
 				Spellings: addPartitionsSpellings,
 				Summary:   "add N partitions; keys then map to other partitions",
-				Details:   "If it finds a Kafka Streams application that this may break, it warns first. At a terminal, with table output, it also asks.",
+				Details:   "Partitions cannot be removed. Use --dry-run first to see which Kafka Streams applications may break.",
+				Options:   []command.Option{command.DryRun()},
 				Example:   "orders 2",
 			},
 			{
@@ -300,19 +301,17 @@ func warnOfDeadLetters(r *command.Run, topic string, change *admin.ConfigChange)
 	}
 }
 
-// confirmGrowth asks only if more partitions may break an application, since they cannot be removed.
-func confirmGrowth(r *command.Run, topic string) error {
+// warnOfStreams names the applications that more partitions may break.
+func warnOfStreams(r *command.Run, topic string) {
 	ctx, cancel := context.WithTimeout(r.Ctx, r.Timeout)
 	defer cancel()
 	warning, complete := r.Client.Topics.StreamsWarning(ctx, topic)
 	if !complete {
 		r.Note("%s", admin.StreamsUnchecked)
 	}
-	if warning == "" {
-		return nil
+	if warning != "" {
+		r.Note("warning: %s", warning)
 	}
-	r.Note("warning: %s", warning)
-	return r.Confirm("add partitions to topic " + topic)
 }
 
 func addPartitions(r *command.Run) error {
@@ -321,10 +320,12 @@ func addPartitions(r *command.Run) error {
 	if err != nil || len(add) != 1 || add[0] == 0 {
 		return term.Usage("invalid number of partitions to add: %q; use a positive number", r.CLI.Args().Get(1))
 	}
-	if err := confirmGrowth(r, name); err != nil {
-		return err
-	}
+	warnOfStreams(r, name)
+	dryRun := r.CLI.Bool("dry-run")
 	growth, err := command.Query(r, func(ctx context.Context) (admin.Growth, error) {
+		if dryRun {
+			return r.Client.Topics.CheckAddPartitions(ctx, name, add[0])
+		}
 		return r.Client.Topics.AddPartitions(ctx, name, add[0])
 	})
 	if err != nil {
@@ -339,6 +340,11 @@ func addPartitions(r *command.Run) error {
 		Name string `json:"name"`
 		admin.Growth
 	}{name, growth}, func(s *term.Sheet) {
+		if dryRun {
+			s.Line("topic %s would have %s", name, term.Plural(growth.PartitionCount, "partition"))
+			s.Line(command.DryRunNote)
+			return
+		}
 		s.Line("topic %s now has %s", name, term.Plural(growth.PartitionCount, "partition"))
 	})
 }
