@@ -142,6 +142,7 @@ func joinStreams(c e2e.CommandLine, topic string) (leave func()) {
 func cliGroupTypes(c e2e.CommandLine) {
 	c.Run("topic create work")
 	c.Pipe("a\nb\nc\n", "topic produce work")
+	isKafka := strings.Contains(c.Try("", "topic list --deleted").Stderr, "needs Chronik")
 	for _, kind := range []string{"classic", "consumer", "share", "streams"} {
 		leave := joinAs(c, kind, "work")
 		e2e.Eventually(c, time.Minute, "an assigned member of "+kind, func() error {
@@ -150,8 +151,9 @@ func cliGroupTypes(c e2e.CommandLine) {
 				return fmt.Errorf("%+v", r)
 			}
 			// A share group gets its offset at the first fetch. Without one, the reset below warns that it has no undo.
+			// Kafka has no undo, and a fetch alone gives it no offset.
 			g := e2e.Decoded[admin.GroupDescription](c, "group describe "+kind)
-			if kind == "share" && (len(g.Offsets) == 0 || g.Offsets[0].Offset < 0) {
+			if kind == "share" && !isKafka && (len(g.Offsets) == 0 || g.Offsets[0].Offset < 0) {
 				return fmt.Errorf("no start offset in %+v", g)
 			}
 			return nil
