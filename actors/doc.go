@@ -87,6 +87,7 @@
 //   - actors/netio: a reader per socket, and a writer while data is queued; accept loops, dials, timers
 //   - actors/cluster/view.go and actors/broker/peers.go: maps with one writer and many readers (leaders,
 //     links); likewise wal/segment/catalog.go (what each group has in segments)
+//   - wal/recycle.go: the lock of the drained files that the segment writer offers to the log
 //   - wal/segment/streams.go: the lock of the hints that segment readers share, on which no result depends
 //   - wal/segment/cache.go: the lock of the recent batches that they share
 //   - wal/segment/mappings.go: the lock of the mapped files that they share

@@ -29,7 +29,7 @@
 //
 //  6. A rewritten entry never truncates the log, and yields to any other record of the same index.
 //
-//  7. A file that segments have claimed is never written again after its generation: it is retired by a durable
+//  7. A file that segments have claimed is not written again unless they offer it back: it is retired by a durable
 //     rename, and then belongs to them. A claim and a retirement exclude each other.
 //
 //  8. A Location is handed out only for bytes that are synced.
@@ -43,14 +43,15 @@
 //
 // A sync lasts until the device has stored everything that it was given, by anyone. So writing batches a second time
 // costs the log both throughput and latency, and large ones stay where they are (share.go). Their files cannot be
-// recycled. Syncing blocks that were never written also commits the file system's journal. So a new file is filled
-// with zeros under a load of small entries, whose files are recycled (unwritten.go), and otherwise only while the disk
-// has bandwidth to spare.
+// recycled until they are drained (recycle.go). Syncing blocks that were never written also commits the file system's
+// journal. So a new file is filled with zeros under a load of small entries, whose files are recycled (unwritten.go),
+// and otherwise only while the disk has bandwidth to spare.
 //
 // # Where to change what
 //
 //	share.go                      what segments may know of the files, and keep
 //	unwritten.go, zerofill.go     which files are filled with zeros, and how
+//	recycle.go                    turning drained files into spare ones
 //	purge.go                      removing files that hold deleted records
 //	erase.go                      zeroing deleted records in kept files
 //	reserve.go                    room for starts and commands on a full disk

@@ -119,6 +119,7 @@ type Log struct {
 
 	purged     uint64 // newest generation of the last purge
 	purgeTries int
+	recycling  bool // the spare file that is being created is a drained one
 
 	reserveShort int64
 

@@ -19,7 +19,7 @@ func (l *Log) advancePurge() error {
 		return nil
 	}
 	if upTo := l.sharing.purge.Load(); upTo != l.purged {
-		if l.low { // there might be no space for replacement files
+		if l.low || l.recycling { // there might be no space for replacement files; see takeOffer
 			return nil
 		}
 		l.purged = l.Newest() // it may be a recycled file that was begun after the request

@@ -87,9 +87,10 @@ type SpareFile struct {
 	file *file
 	full error // ENOSPC
 
-	unwritten bool  // it need not be filled with zeros
-	unfilled  int64 // bytes at its end that are left to Fill
-	leave     int64 // bytes that must stay free
+	unwritten bool   // it need not be filled with zeros
+	unfilled  int64  // bytes at its end that are left to Fill
+	leave     int64  // bytes that must stay free
+	drained   string // the file to recycle, if any
 }
 
 func (l *Log) spareFile(size int64) *SpareFile {
@@ -102,14 +103,16 @@ func (l *Log) spareFile(size int64) *SpareFile {
 // after an error. Every error is a FatalError. That there is no room for the file is not an error here:
 // KeepSpare reports it.
 func (s *SpareFile) Make() error {
-	if s.leave > 0 {
+	if s.leave > 0 && s.drained == "" {
 		if free, err := s.fs.Free(s.dir); err == nil && free < s.size+s.leave {
 			s.full = syscall.ENOSPC
 			return nil
 		}
 	}
-	f, err := s.create(s.name, s.size)
+	f, err := s.open()
 	switch {
+	case err == nil && s.drained != "":
+		s.file = &file{name: s.name, f: s.o.direct(s.fs, f, s.name), size: s.size, unwritten: s.unfilled > s.size/8}
 	case err == nil:
 		s.file = &file{name: s.name, f: s.o.direct(s.fs, f, s.name), size: s.size, unwritten: s.unwritten}
 		if s.unwritten && vfs.CanReserve && vfs.CheapOverwrites(s.fs, s.dir) {
@@ -129,9 +132,12 @@ func (s *SpareFile) create(name string, size int64) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
+	err = errors.ErrUnsupported
 	if s.unwritten || s.unfilled > 0 {
-		err = vfs.Reserve(f, size)
-	} else {
+		err = vfs.ReserveOnly(f, size)
+	}
+	if errors.Is(err, errors.ErrUnsupported) {
+		s.unwritten, s.unfilled = false, 0
 		err = f.Allocate(size)
 	}
 	if err == nil {
@@ -158,6 +164,7 @@ func (l *Log) MakeSpare() *SpareFile {
 	l.making = true
 	s := l.spareFile(l.o.FileSize)
 	s.leave = l.sharing.leave.Load()
+	s.drained = l.takeOffer()
 	return s
 }
 
@@ -167,6 +174,7 @@ func (l *Log) Making() bool { return l.making }
 // KeepSpare adds the created file to the ring. If there was no room for it, the log is Full.
 func (l *Log) KeepSpare(s *SpareFile) {
 	l.making, l.full = false, s.full != nil
+	l.recycling = false
 	if s.file != nil {
 		l.free = append(l.free, s.file)
 	}

@@ -40,6 +40,7 @@ type SharedFile struct {
 	dir, name      string // name is its path while it is in the ring
 	state          atomic.Int32
 	large, crowded atomic.Bool
+	revoked        atomic.Bool
 }
 
 // Claim makes the log keep the file. It fails if the file has left the ring.
@@ -70,8 +71,20 @@ func (f *SharedFile) Path() string {
 	return f.name
 }
 
+// Revoke makes the file appear deleted to every Open that has not returned yet.
+func (f *SharedFile) Revoke() { f.revoked.Store(true) }
+
 // Open opens a claimed or kept file.
 func (f *SharedFile) Open(fsys vfs.FS) (vfs.File, error) {
+	x, err := f.open(fsys)
+	if err == nil && f.revoked.Load() {
+		_ = x.Close()
+		return nil, &fs.PathError{Op: "open", Path: f.KeptName(), Err: fs.ErrNotExist}
+	}
+	return x, err
+}
+
+func (f *SharedFile) open(fsys vfs.FS) (vfs.File, error) {
 	if !f.Kept() {
 		if x, err := fsys.Open(f.name); !errors.Is(err, fs.ErrNotExist) { // otherwise it has just been renamed
 			return x, err
@@ -117,6 +130,8 @@ type Sharing struct {
 	Released map[GroupID]Index
 	// Outdated has the paths of retired files that Open found and ignored. The segments delete them.
 	Outdated []string
+	// Offers has the files that the segments give back to the log.
+	Offers Offers
 
 	enabled        atomic.Bool
 	oldest, newest atomic.Uint64

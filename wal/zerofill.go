@@ -15,6 +15,13 @@ const fillUnit = 16 << 10
 
 var fillZeros [fillUnit]byte
 
+func zeroParts(bytes int64) (parts [][]byte) {
+	for ; bytes > 0; bytes -= fillUnit {
+		parts = append(parts, fillZeros[:min(fillUnit, bytes)])
+	}
+	return parts
+}
+
 // FillLater makes Make leave the zeros to Fill, if the system can reserve space without them.
 func (s *SpareFile) FillLater() {
 	if vfs.CanReserve && !s.unwritten {
@@ -33,12 +40,9 @@ func (s *SpareFile) Unfilled() bool { return s.file != nil && s.unfilled > 0 }
 // only before KeepSpare. Every error is a FatalError.
 func (s *SpareFile) Fill(bytes int) error {
 	at := s.size - s.unfilled
-	var parts [][]byte
-	for ; bytes > 0 && s.unfilled > 0; bytes -= fillUnit {
-		n := min(fillUnit, s.unfilled)
-		parts, s.unfilled = append(parts, fillZeros[:n]), s.unfilled-n
-	}
-	err := s.file.f.WriteV(parts, at)
+	n := min((int64(bytes)+fillUnit-1)&^(fillUnit-1), s.unfilled)
+	s.unfilled -= n
+	err := s.file.f.WriteV(zeroParts(n), at)
 	if err == nil && s.unfilled == 0 {
 		s.file.unwritten = false
 		err = s.file.f.Sync()

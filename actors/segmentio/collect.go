@@ -17,6 +17,8 @@ const (
 	collectEvery = time.Second
 	// levelEvery is how often the writer polls the feature level until it allows sharing the log's files.
 	levelEvery = 250 * time.Millisecond
+	// recycleFor is how long after the clients' last commits drained files are kept for the log.
+	recycleFor = time.Minute
 	// An erasure asks for the rate that ends it within eraseSeconds, up to maxEraseNeed bytes per second.
 	eraseSeconds, maxEraseNeed = 60, 32 << 20
 )
@@ -71,6 +73,7 @@ func (w *Writer) collect(ctx actor.Context) {
 	if w.contended() {
 		w.defragmenting.busyAt = began
 	}
+	w.segments.Recycle(w.node.View.Image().AtLeast(cluster.Level8) && began-w.defragmenting.busyAt < recycleFor)
 	w.segments.Pause(w.node.Pace(background.Reclaim, 0) > 0)
 	work, err := w.segments.Collect(began)
 	cost := w.segments.TakeCost()

@@ -16,7 +16,7 @@
 //
 //   - The next file is created beside the rounds, by a disk actor of its own. Creating one may mean
 //     writing all of it; while clients commit, that is background work (zerofill.go). A file that will be kept is
-//     filled only for as long as the load is light.
+//     filled only for as long as the load is light. One that was drained and comes back needs next to no zeros.
 //
 //   - When the ring of files is nearly used up, the writer asks the groups that hold the oldest file to
 //     move on (ReleaseLog, through the View). On a saturated disk it asks idle groups sooner, so that files are

@@ -32,6 +32,7 @@ type collector struct {
 	usage    Usage
 	cost     Cost // of drains and erasures since TakeCost
 	paused   bool // see Pause
+	recycles bool // see Recycle
 
 	erasure    *erasure
 	unerasable map[uint64]bool          // files that only a drain can purge
@@ -64,7 +65,7 @@ func (s *Segments) Pause(paused bool) { s.collector.paused = paused }
 
 // Background reports whether Collect may have anything to do, now or later.
 func (s *Segments) Background() bool {
-	return s.journal != nil || s.reserved < s.wanted ||
+	return s.journal != nil || s.reserved < s.wanted || (s.log != nil && s.log.Offers.Len() > 0) ||
 		len(s.catalog.files())+len(s.purge.deletedGroups)+len(s.purge.removedSegments)+len(s.purge.due) > 0
 }
 
@@ -76,6 +77,9 @@ func (s *Segments) Collect(now time.Duration) (Work, error) {
 		return UrgentWork, err
 	}
 	if err := s.keepReserve(); err != nil || s.log == nil {
+		return NoWork, err
+	}
+	if err := s.limitOffers(); err != nil {
 		return NoWork, err
 	}
 	c := &s.collector
@@ -280,6 +284,24 @@ func (s *Segments) stillUnused(gens []uint64) []uint64 {
 // deleteKept deletes the kept files in the sorted list gens. Unless atOnce is set, a file may only be renamed, to be deleted
 // gradually; see Leaving.
 func (s *Segments) deleteKept(gens []uint64, atOnce bool) error {
+	for _, f := range s.forgetKept(gens) {
+		if err := s.discard(f.KeptName(), atOnce); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Segments) discard(name string, atOnce bool) error {
+	if !atOnce && leave(s.fs, name, s.dir, path.Base(name)) {
+		s.left = true
+		return nil
+	}
+	return remove(s.fs, name)
+}
+
+// forgetKept removes the kept files in the sorted list gens from the catalog, and returns them.
+func (s *Segments) forgetKept(gens []uint64) (forgotten sharedFiles) {
 	if len(gens) == 0 {
 		return nil
 	}
@@ -290,19 +312,14 @@ func (s *Segments) deleteKept(gens []uint64, atOnce bool) error {
 	}))
 	s.catalog.mappings.drop(func(m *sharedMapping) bool { return slices.Contains(gens, m.gen) })
 	for _, gen := range gens {
-		name := files.find(gen).KeptName()
+		forgotten = append(forgotten, files.find(gen))
 		delete(s.collector.sizes, gen)
 		delete(s.collector.deleteAt, gen)
 		delete(s.collector.retry, gen)
 		delete(s.collector.unerasable, gen)
 		delete(s.collector.holders.scanned, gen)
-		if !atOnce && leave(s.fs, name, s.dir, path.Base(name)) {
-			s.left = true
-		} else if err := remove(s.fs, name); err != nil {
-			return err
-		}
 	}
-	return nil
+	return forgotten
 }
 
 // expired removes the files whose time has come from a schedule, and returns them in order.

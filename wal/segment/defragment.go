@@ -129,7 +129,7 @@ func (s *Segments) drainWindow(now time.Duration, step int64) error {
 	if err == nil {
 		c.changed = true
 		files := s.catalog.files() // the collector may have deleted some meanwhile
-		return s.deleteKept(slices.DeleteFunc(d.files, func(gen uint64) bool { return files.find(gen) == nil }), false)
+		return s.recycleKept(slices.DeleteFunc(d.files, func(gen uint64) bool { return files.find(gen) == nil }), false)
 	}
 	for _, gen := range d.files {
 		f.failed[gen] = now + retryWindow

@@ -147,6 +147,7 @@ func TestDefragmentationBesideOtherWork(t *testing.T) {
 	for seed := range uint64(suite.Size(t, 8, 400)) {
 		n, disk := interleaved(t, 4, 12)
 		n.rng = rand.New(rand.NewPCG(seed, 0))
+		n.segs.Recycle(seed%3 > 0)
 		disktest.Must(t, n.collect())
 		for range 400 {
 			disktest.Must(t, n.step())

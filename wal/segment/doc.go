@@ -78,6 +78,9 @@
 //  17. A segment's time summary may lack blocks at its end, but matches the index: it is stored in the manifest that
 //     covers its rows, and dropped before a repair changes them.
 //
+//  18. A drained file goes back to the log only if it has no other name, reader or mapping. It is deleted instead when a
+//     purge covers it, and a start erases the tails of recycled files (recycle.go).
+//
 // # Where to change what
 //
 //	share.go, placement.go        which batches stay in shared files, and how a segment remembers them
@@ -85,6 +88,7 @@
 //	journal.go, pending.go        the journal and its rows
 //	collect.go, drain.go          reclaiming the space of shared files
 //	defragment.go                 draining those whose batches are scattered
+//	recycle.go                    offering drained files to the log
 //	purge.go, erase.go            erasing deleted records from them
 //	purge_files.go                which of them a removed segment may be in
 //	clean_job.go, clean_parts.go  bounding, splitting and resuming a compaction

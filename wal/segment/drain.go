@@ -90,7 +90,7 @@ func (s *Segments) advanceDrain(now time.Duration) (Work, error) {
 	case err == nil && len(d.todo) > 0:
 		return SomeWork, nil
 	case err == nil: // no grace period: readers fall back to the segments' own files
-		err = s.deleteKept(d.files, d.scarce)
+		err = s.recycleKept(d.files, d.scarce)
 	case errors.Is(err, syscall.ENOSPC):
 		c.postpone(d.files, now+retryFull)
 		err = nil

@@ -127,7 +127,7 @@ func (r *SegmentReader) Strangers() (deleted, unknown []string, err error) {
 	names, err := r.fs.List(r.dir)
 	for _, n := range names {
 		switch _, notGroup := strconv.ParseUint(n, 10, 64); {
-		case notGroup == nil, n == reserveName, n == journalName, n == scrubName:
+		case notGroup == nil, n == reserveName, n == journalName, n == scrubName, n == drainedName:
 		case strings.HasSuffix(n, deletedSuffix):
 			deleted = append(deleted, path.Join(r.dir, n))
 		default:

@@ -46,6 +46,9 @@ func openSegmentsWith(fsys vfs.FS, dir string, log *wal.Sharing, reindex func(*S
 		err = s.cleanAll(reindex, copyOnly)
 	}
 	if err == nil {
+		err = s.endRecycling()
+	}
+	if err == nil {
 		err = s.dropStale(stale)
 	}
 	if err != nil {

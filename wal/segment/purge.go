@@ -220,8 +220,8 @@ func (s *Segments) savePurge() error {
 	return s.dropRecords([]wal.GroupID{purgeGroup})
 }
 
-// promoteDue adds the elapsed time to *waited. Once that reaches delay, it moves *rs to the due ranges, starts a purge of
-// the log, and returns the ranges added.
+// promoteDue adds the elapsed time to *waited. Once that reaches delay, it moves *rs to the due ranges, and returns the
+// ranges added.
 func (s *Segments) promoteDue(rs *ranges, waited *time.Duration, delay, now time.Duration) (begun ranges) {
 	if len(*rs) == 0 {
 		return nil
@@ -239,7 +239,6 @@ func (s *Segments) promoteDue(rs *ranges, waited *time.Duration, delay, now time
 	s.purge.due = s.purge.due.withAll(begun)
 	*rs, *waited = nil, 0
 	s.collector.changed = true
-	s.log.Purge()
 	return begun
 }
 
@@ -260,10 +259,16 @@ func (s *Segments) advancePurge(now time.Duration) error {
 		delay = math.MaxInt64
 	}
 	had := len(p.removedSegments)
-	for _, g := range s.promoteDue(&p.deletedGroups, &p.groupsWaited, delay, now) {
-		p.urgent = p.urgent.with(g)
+	begun := s.promoteDue(&p.deletedGroups, &p.groupsWaited, delay, now)
+	p.urgent = p.urgent.withAll(begun)
+	begun = begun.withAll(s.promoteDue(&p.removedSegments, &p.segmentsWaited, expiredDelay, now))
+	if len(begun) > 0 {
+		// The log's purge covers the files that it has taken before this.
+		if err := s.withdraw(func(gen uint64) bool { return s.mayHoldDeleted(gen, begun) }, scarce); err != nil {
+			return err
+		}
+		s.log.Purge()
 	}
-	s.promoteDue(&p.removedSegments, &p.segmentsWaited, expiredDelay, now)
 	if len(p.removedSegments) < had {
 		p.notBefore = now + s.log.Options.PurgeAfter
 	}

@@ -55,25 +55,38 @@ func ReadRanges(f File, ranges []Range) (int, error) {
 // Reserve is Allocate without writing zeros, where the file system can reserve space in another way. Writes below
 // size then meet no ENOSPC either, but the first sync of each block also has to record that it is in use.
 func Reserve(f File, size int64) error {
+	if err := ReserveOnly(f, size); !errors.Is(err, errors.ErrUnsupported) {
+		return err
+	}
+	return f.Allocate(size)
+}
+
+// Reserver is implemented by files outside this package that support ReserveOnly.
+type Reserver interface{ Reserve(size int64) error }
+
+// ReserveOnly is Reserve, but fails with errors.ErrUnsupported instead of writing zeros. It keeps and syncs the file's content.
+func ReserveOnly(f File, size int64) error {
 	if x, ok := f.(*faultyFile); ok {
 		if fault := x.fs.hit(OpAllocate, x.name); fault.Err != nil {
 			return fault.Err
 		}
+		written, _ := x.Size() // only for the model of a device
 		x.state.reserved = &reservation{}
+		x.state.reserved.written.Store(written)
 		f = x.File
+	}
+	if r, ok := f.(Reserver); ok {
+		return r.Reserve(size)
 	}
 	o, ok := f.(*osFile)
 	if !ok {
-		return f.Allocate(size)
+		return errors.ErrUnsupported
 	}
 	err := error(unix.EINTR)
 	for errors.Is(err, unix.EINTR) {
 		err = preallocate(o.f, size)
 	}
-	switch {
-	case errors.Is(err, unix.EOPNOTSUPP):
-		return o.Allocate(size)
-	case err != nil:
+	if err != nil {
 		return fmt.Errorf("allocating %d bytes for %s: %w", size, o.f.Name(), noRoom(err))
 	}
 	return o.f.Sync()

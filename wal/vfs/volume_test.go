@@ -37,7 +37,7 @@ func TestDevice(t *testing.T) {
 			return errors.Join(f.WriteV([][]byte{page}, 0), f.WriteV([][]byte{page}, 4<<10), f.Datasync())
 		}, 11 * ms},
 		"only the first sync of a reserved block writes the journal": {func(fsys vfs.FS, f vfs.File) error {
-			return errors.Join(vfs.Reserve(f, size), writeDirect(fsys, f), f.Datasync(), writeDirect(fsys, f), f.Datasync())
+			return errors.Join(f.Truncate(0), vfs.Reserve(f, size), writeDirect(fsys, f), f.Datasync(), writeDirect(fsys, f), f.Datasync())
 		}, 44 * ms},
 		"parallel syncs share their latency": {func(fsys vfs.FS, f vfs.File) error {
 			return vfs.SyncAll(fsys, []vfs.File{f, f, f})

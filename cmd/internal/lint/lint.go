@@ -32,7 +32,7 @@ var freeFiles = []string{"actors/mailbox.go", "actors/system.go", "actors/warm_d
 	"actors/node/replicaload/replicaload.go",
 	"actors/api/fetch_activity.go", "actors/api/no_leader.go", "actors/api/produce_problems.go",
 	"actors/broker/peers.go", "actors/cluster/view.go", "actors/peerlink/mesh.go", "actors/registry/cache.go",
-	"wal/segment/cache.go", "wal/segment/catalog.go", "wal/segment/mappings.go", "wal/segment/streams.go"}
+	"wal/recycle.go", "wal/segment/cache.go", "wal/segment/catalog.go", "wal/segment/mappings.go", "wal/segment/streams.go"}
 
 // The mailbox and the workers are the runtime itself. View, the broker's table of links and the catalog of segments
 // are maps with many readers and one writer.

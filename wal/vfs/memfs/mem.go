@@ -37,7 +37,7 @@ type inode struct {
 	stable []byte // what survived the last sync
 	dirty  map[int64]bool
 
-	mappings int
+	mappings, opened int
 }
 
 // NewMem returns an empty file system.
@@ -69,7 +69,7 @@ func (m *Mem) Open(name string) (vfs.File, error) {
 	if i == nil {
 		return nil, notExist("open", name)
 	}
-	return &memFile{m, i, path.Clean(name)}, nil
+	return m.open(i, path.Clean(name)), nil
 }
 
 // Create implements FS.
@@ -83,7 +83,12 @@ func (m *Mem) Create(name string) (vfs.File, error) {
 	}
 	i := &inode{dirty: map[int64]bool{}}
 	m.files[name] = i
-	return &memFile{m, i, name}, nil
+	return m.open(i, name), nil
+}
+
+func (m *Mem) open(i *inode, name string) *memFile {
+	i.opened++
+	return &memFile{m: m, i: i, name: name}
 }
 
 // MkdirAll implements FS. Directories are durable at once: only their entries can be lost.
@@ -316,6 +321,8 @@ type memFile struct {
 	m    *Mem
 	i    *inode
 	name string
+
+	closed bool
 }
 
 func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
@@ -376,6 +383,17 @@ func (f *memFile) Allocate(size int64) error {
 	return f.Sync()
 }
 
+// Reserve implements vfs.Reserver.
+func (f *memFile) Reserve(size int64) error {
+	if err := f.m.before("allocate", f.name); err != nil {
+		return err
+	}
+	if err := f.grow(size); err != nil {
+		return err
+	}
+	return f.Sync()
+}
+
 // mark marks a range as not synced.
 func (f *memFile) mark(from, to int64) {
 	for s := from / Sector; s*Sector < to; s++ {
@@ -422,4 +440,14 @@ func (f *memFile) Sync() error {
 }
 
 func (f *memFile) Datasync() error { return f.Sync() }
-func (f *memFile) Close() error    { return nil }
+
+// Exclusive implements vfs.Leaser.
+func (f *memFile) Exclusive() bool { return f.i.opened == 1 }
+
+func (f *memFile) Close() error {
+	if !f.closed {
+		f.i.opened--
+	}
+	f.closed = true
+	return nil
+}

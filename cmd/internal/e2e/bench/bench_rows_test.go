@@ -120,7 +120,7 @@ func diskTurn(nodes int) benchTurn {
 func writeAmplificationRow() experiment {
 	e := experiment{name: "writes", method: "2 GB at full speed. The kernel's count of the bytes " +
 		"that the process wrote, from the start of the load until it has been idle for a second and has " +
-		"stopped cleanly."}
+		"stopped cleanly. " + lightWritesMethod}
 	turn := benchTurn{"16 KB batches, 100 partitions", sideChronik, func(r *turnRun) {
 		r.start()
 		r.create(benchTopic, 100, nil)
@@ -136,7 +136,9 @@ func writeAmplificationRow() experiment {
 		r.record(figureWritten, float64(written)/float64(f.TotalBytes))
 		r.record(figureRate, f.MBPerSec)
 	}}
-	e.turns, e.lines = []benchTurn{turn}, []benchLine{turn.line(figureWritten).atMost(1.15)}
+	light := lightWritesTurn()
+	e.turns = []benchTurn{turn, light}
+	e.lines = []benchLine{turn.line(figureWritten).atMost(1.15), light.line(figureWritten).atMost(2.3)}
 	return e
 }
 
