@@ -100,6 +100,7 @@
 //	catalog.go                    what the writer publishes for readers
 //	segment_types.go              what the actors know of segments
 //	segment.go, segment_round.go  appending
+//	segment_store.go              overlapping the writes and syncs of a round
 //	open.go, row.go               opening; the rows of .idx files
 //	manifest.go                   manifest and copy
 //	reader.go, scan.go            reading

@@ -84,29 +84,15 @@ func (s *Segments) appendRound(as []SegmentAppend, hurry bool) (res []SegmentRes
 		return nil, nil, err
 	}
 	roomy, recorded := s.sharing() && s.roomy(), s.recorded(as)
-	// fatal returns an error, unless it concerns only this append.
-	fatal := func(i int, err error) error {
-		if !errors.Is(err, syscall.ENOSPC) {
-			return err
-		}
-		round[i], errs[i] = nil, err
-		return nil
-	}
 	for i := range as {
-		if round[i], res[i], err = s.prepare(&as[i], roomy); fatal(i, err) != nil {
+		round[i], res[i], err = s.prepare(&as[i], roomy)
+		if errors.Is(err, syscall.ENOSPC) {
+			errs[i] = err
+		} else if err != nil {
 			return nil, nil, err
 		}
 	}
-	err = vfs.WriteAll(s.fs, len(as), hurry, func(i int) error {
-		if round[i] == nil {
-			return nil
-		}
-		return fatal(i, round[i].write(s.fs, &as[i]))
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	if err := s.settle(round, errs, hurry); err != nil {
+	if err := s.store(as, round, errs, hurry); err != nil {
 		return nil, nil, err
 	}
 	if err := s.keepOpen(round); err != nil {
@@ -414,11 +400,11 @@ func (s *Segments) manifest(x *appending, name string) (vfs.File, error) {
 	return writeManifest(s.fs, x.p.dir, name, &x.next)
 }
 
-// settle makes a round durable in two steps, each of which costs the file system one commit of its
+// settle makes a part of a round durable in two steps, each of which costs the file system one commit of its
 // journal, however many groups there are: first the written bytes and, beside the old manifests, the new
 // ones; then the renames that put these into force. A manifest without its bytes is never in force, since
 // the rename comes after their sync.
-func (s *Segments) settle(round []*appending, errs []error, hurry bool) error {
+func (s *Segments) settle(round []*appending, part []int, errs []error, hurry bool) error {
 	var files, manifests []vfs.File
 	var dirs, names []string
 	var groups []*partition
@@ -427,7 +413,8 @@ func (s *Segments) settle(round []*appending, errs []error, hurry bool) error {
 			_ = f.Close()
 		}
 	}
-	for i, x := range round {
+	for _, i := range part {
+		x := round[i]
 		if x == nil {
 			continue
 		}
@@ -466,7 +453,8 @@ func (s *Segments) settle(round []*appending, errs []error, hurry bool) error {
 		return err
 	}
 	failpoint.Here(failpoint.ManifestsWritten)
-	for i, x := range round {
+	for _, i := range part {
+		x := round[i]
 		if x == nil || x.syncDeferred {
 			continue
 		}

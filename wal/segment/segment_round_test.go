@@ -4,10 +4,12 @@ import (
 	"errors"
 	"maps"
 	"math/rand/v2"
+	"path"
 	"reflect"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"chronik/wal"
 	"chronik/wal/vfs"
@@ -74,8 +76,12 @@ func TestHurry(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s := openSegments(t, vfs.OS{})
 	feeds, next := hurried()
-	for range 3 {
-		if _, errs, err := s.AppendAll(next(), true); err != nil || errors.Join(errs...) != nil {
+	for round := range 3 {
+		as := next()
+		for i := 0; round == 1 && i < len(as); i += 2 { // pieces of copies
+			as[i].Hold, as[i].Checkpoint = true, nil
+		}
+		if _, errs, err := s.AppendAll(as, true); err != nil || errors.Join(errs...) != nil {
 			t.Fatal(errs, err)
 		}
 	}
@@ -113,6 +119,45 @@ func TestHurryOnFullDisk(t *testing.T) {
 	}
 	s.Close()
 	haveAll(t, feeds)
+}
+
+// TestHurriedPiecesOverlapSyncs: pieces of copies are written while the other appends of their round are synced.
+func TestHurriedPiecesOverlapSyncs(t *testing.T) {
+	mem := memfs.NewMem()
+	disk := vfs.NewFaults(mem)
+	s, copied, flushed := openSegments(t, disk), newFeed(2), newFeed(3)
+	var now time.Duration
+	disk.UseDevice(vfs.NewDevice(vfs.Volume{Latency: time.Second}, func(step vfs.Step) { now += step(now) }))
+	round := func(as ...SegmentAppend) time.Duration {
+		began := now
+		if _, errs, err := s.AppendAll(as, true); err != nil || errors.Join(errs...) != nil {
+			t.Fatal(errs, err)
+		}
+		return now - began
+	}
+	piece := func() SegmentAppend {
+		a := copied.append(copied.batch(3))
+		a.Hold, a.Checkpoint = true, nil
+		return a
+	}
+	round(piece(), flushed.append(flushed.batch(1))) // creates the files
+	syncs := round(flushed.append(flushed.batch(1)))
+	disk.Add(vfs.Fault{Op: vfs.OpSync, Times: 1, Delay: 1})
+	written := true
+	size := func() int64 {
+		n, _ := mem.Stat(path.Join(s.dirOf(2), logName(0, 0)))
+		return n
+	}
+	before := size()
+	disk.Sleep = func(time.Duration) { written = size() > before }
+	if took := round(piece(), flushed.append(flushed.batch(1))); written || took > syncs {
+		t.Errorf("the round took %v, and %v without the piece; written before the first sync: %v", took, syncs, written)
+	}
+	crashed := mem.Crash(rand.New(rand.NewPCG(1, 0)), 0)
+	got, err := readGroup(crashed, 3, openSegments(t, crashed).Groups()[3])
+	if err != nil || !reflect.DeepEqual(got, flushed.batches) {
+		t.Errorf("%d batches after a power cut: %v", len(got), err)
+	}
 }
 
 // TestHurriedPieceIsSyncedLater: a piece of a copy takes no sync of its own, yet is durable when the copy ends.
