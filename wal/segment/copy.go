@@ -3,12 +3,12 @@ package segment
 import (
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"math"
 	"sort"
 
 	"chronik/wal"
+	"chronik/wal/vfs"
 )
 
 // Copied is a part of a group's segments for a peer: entries to be appended there in order. If the entries
@@ -119,7 +119,7 @@ func (r *SegmentReader) copySegment(c *CopyRange, seg *SegmentInfo, gone wal.Ind
 	scattered, end := s.scattered(begin, c)
 	var rows []row // of the batches
 	memory := 0
-	out := &Copied{First: c.From, FirstOffset: seg.Base}
+	out := &Copied{First: c.From, FirstOffset: seg.Base, Reads: 1}
 	if seg.Compacted {
 		out.Holes = &Holes{Last: wal.Position{Index: min(seg.LastIndex, c.UpTo)}, NextOffset: seg.NextOffset, GoneTo: gone, Sealed: seg.Sealed && seg.LastIndex <= c.UpTo}
 	}
@@ -151,7 +151,7 @@ func (r *SegmentReader) copySegment(c *CopyRange, seg *SegmentInfo, gone wal.Ind
 		if full && i == begin {
 			return nil, &RoomError{memory}
 		}
-		if full || size >= c.MaxBytes || (len(rows) > 0 && row.pos >= end) {
+		if full || size+len(out.Entries)*rowSize >= c.MaxBytes || (len(rows) > 0 && row.pos >= end) {
 			if out.Holes != nil {
 				last := &out.Entries[len(out.Entries)-1]
 				out.Holes.Last, out.Holes.NextOffset, out.Holes.Sealed = wal.Position{Index: last.Index, Term: last.Term}, next, false
@@ -163,7 +163,7 @@ func (r *SegmentReader) copySegment(c *CopyRange, seg *SegmentInfo, gone wal.Ind
 		if row.base >= 0 {
 			rows = append(rows, row)
 		}
-		size += length + rowSize
+		size += length
 		next = max(next, row.last+1)
 		out.Entries = append(out.Entries, e)
 	}
@@ -173,14 +173,18 @@ func (r *SegmentReader) copySegment(c *CopyRange, seg *SegmentInfo, gone wal.Ind
 	if len(out.Entries) == 0 && (out.Holes == nil || out.Holes.Last.Index < c.From) {
 		return nil, fmt.Errorf("group %d: entry %d is not in segments yet", c.Group, c.From)
 	}
-	if c.Prefetch {
-		(&Prefetch{fs: r.fs, extents: scattered}).Run()
-	} else if b, placed := s.log.(*placedBatches); placed && len(scattered) > 1 {
-		b.loadInTurns(r.fs, scattered)
+	if len(rows) == 0 {
+		return out, nil
 	}
-	out.Reads = 1 + max(len(scattered), 1)
-	if err := s.readBatches(rows, out.Entries); err != nil {
+	out.Reads += s.preload(c, scattered, rows[0].pos, int64(size))
+	batches, err := s.batchesOf(rows, make([]byte, size))
+	if err != nil {
 		return nil, err
+	}
+	for i := range out.Entries {
+		if e := &out.Entries[i]; e.BaseOffset >= 0 {
+			e.Data, batches = batches[0], batches[1:]
+		}
 	}
 	return out, nil
 }
@@ -198,7 +202,7 @@ func (s *openSegment) firstRowOf(c *CopyRange, seg *SegmentInfo) (int64, error) 
 	return int64(min(c.From-min(first.index, c.From), wal.Index(seg.Rows))), err
 }
 
-// scattered returns the parts of shared files that a piece from row i on needs from the disk, and the position in the
+// scattered returns the parts of shared files that a piece from row i on is in, and the position in the
 // segment at which they reach MaxReads. Errors are left to the reads.
 func (s *openSegment) scattered(i int64, c *CopyRange) (all []extent, end int64) {
 	b, placed := s.log.(*placedBatches)
@@ -218,34 +222,26 @@ func (s *openSegment) scattered(i int64, c *CopyRange) (all []extent, end int64)
 		}
 		all, _ = b.extents(all, i, r.end())
 	}
-	if b.resident(all) {
-		all = nil
-	}
 	return all, end
 }
 
-// readBatches reads consecutive batches at once, verifies them, and gives them to their entries.
-func (s *openSegment) readBatches(rows []row, entries []SegmentEntry) error {
-	if len(rows) == 0 {
-		return nil
+// preload submits the disk requests of a piece together, since batchesOf would wait for one after the other. It returns about
+// how many there are.
+func (s *openSegment) preload(c *CopyRange, scattered []extent, pos, size int64) int {
+	own, _ := s.log.(vfs.File)
+	b, placed := s.log.(*placedBatches)
+	if placed {
+		own = b.own
 	}
-	size := 0
-	for i := range rows {
-		size += int(rows[i].length)
+	switch {
+	case len(scattered) == 0:
+		vfs.Prefetch(own, pos, size)
+	case b.resident(scattered):
+		return 1
+	case c.Prefetch:
+		(&Prefetch{fs: b.fs, extents: scattered}).Run()
+	default:
+		b.loadInTurns(b.fs, scattered)
 	}
-	buf := make([]byte, size)
-	if n, err := s.log.ReadAt(buf, rows[0].pos); n < size {
-		return &wal.CorruptionError{File: s.name, Offset: rows[0].pos + int64(n), What: fmt.Sprint(err)}
-	}
-	for i := range entries {
-		if e := &entries[i]; e.BaseOffset >= 0 {
-			row := &rows[0]
-			e.Data = buf[:row.length:row.length]
-			if crc32.Checksum(e.Data, castagnoli) != row.crc {
-				return s.mismatch(row)
-			}
-			rows, buf = rows[1:], buf[row.length:]
-		}
-	}
-	return nil
+	return max(len(scattered), 1)
 }
