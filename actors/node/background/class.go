@@ -72,6 +72,7 @@ type policy struct {
 	fetch          bool // a request waits during the pause
 	awaited        bool // somebody waits for it to finish
 	spare          bool // has only its floor beside awaited work, and meets its need only with spare capacity
+	afterCopies    bool // has only its floor beside replica copies while no client commits
 	firm           bool // keeps its floor while the disk is saturated
 	diskless       bool // uses the shared CPU rate; its floor does not raise the rate of vital classes
 }
@@ -91,9 +92,9 @@ func (c Class) policy(in Conditions, logRate, need int64) policy {
 		return policy{floor: 2 * bulkRate, ceiling: unlimited, burst: Burst}
 	case Compaction:
 		if set := in.Config.CleanerRate; set >= 1 && set < unlimited {
-			return policy{floor: max(minRate, int64(set)/16), keepUp: need, ceiling: int64(set), vital: true}
+			return policy{floor: max(minRate, int64(set)/16), keepUp: need, ceiling: int64(set), vital: true, afterCopies: true}
 		}
-		return policy{floor: minRate, keepUp: need, ceiling: unlimited, vital: true}
+		return policy{floor: minRate, keepUp: need, ceiling: unlimited, vital: true, afterCopies: true}
 	case Scrub:
 		ceiling := in.Config.ScrubRate
 		if !in.Config.ScrubRateSet {

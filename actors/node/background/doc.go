@@ -19,11 +19,11 @@
 // # Invariants
 //
 //  1. No class exceeds its ceiling, apart from a burst. While nobody commits, nothing else slows it, except that the scrub
-//     yields to work that somebody waits for.
+//     yields to work that somebody waits for, and compaction to replica copies.
 //  2. No class falls below its floor unless the disk is saturated, and none ever falls below minRate, apart from a short
 //     pause every few seconds that measures the baseline.
-//  3. A vital class, which restores redundancy or frees space, has at least the floor of every other active class
-//     that uses the disk.
+//  3. While clients commit, a vital class, which restores redundancy or frees space, has at least the floor of every
+//     other active class that uses the disk.
 //  4. The scheduler has no clock, timer or goroutine: its answers depend only on the calls so far.
 //
 // # Where to change what

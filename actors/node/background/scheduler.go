@@ -143,12 +143,16 @@ func (s *Scheduler) share(now time.Duration, p policy, in Conditions) (rate, kee
 		s.rounds, s.roundsAt = in.Rounds, now
 	}
 	stalled := in.Rounds%2 == 1 && now-s.roundsAt >= sparse
+	idle := now >= f.busyUntil && !in.Backlogged
+	copying := now < max(s.accounts[CopyIn].activeUntil, s.accounts[CopyOut].activeUntil)
 	switch {
 	case stalled && p.firm:
 		return p.floor, 0
 	case stalled:
 		return minRate, 0
-	case now >= f.busyUntil && !in.Backlogged:
+	case idle && p.afterCopies && copying:
+		return p.floor, 0
+	case idle:
 		return unlimited, 0
 	}
 	rate = max(f.shared(p).rate, p.floor)

@@ -110,6 +110,16 @@ func TestNothingStarves(t *testing.T) {
 	m.expect("uploads beside fast producers", 210, 260, Upload)
 }
 
+func TestCompactionYieldsToCopiesWithoutClients(t *testing.T) {
+	m := newMachine(t, 0)
+	m.every = time.Hour
+	m.expect("beside copies from peers", 3.5, 15, Compaction, CopyIn)
+	m.expect("beside copies for peers", 3.5, 5, Compaction, CopyOut)
+	m.expect("after them", 450, 501, Compaction)
+	m.Need(Compaction, 25<<20)
+	m.expect("it still meets its need", 21, 27, Compaction, CopyIn)
+}
+
 func TestFloorsYieldOnASaturatedDisk(t *testing.T) {
 	for _, c := range []Class{CopyIn, Repair, Upload, Backup, Restore, ColdRead} {
 		m := newMachine(t, queueMargin/20)
