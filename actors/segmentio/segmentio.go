@@ -167,6 +167,9 @@ func (w *Writer) round(ctx actor.Context) {
 		}
 	}
 	most, mostBytes := roundLimits(w.node)
+	if !w.contended() && !w.node.Backlog.Long() { // the disk is half idle during a round's syncs, so copies need few rounds
+		mostBytes = max(mostBytes, int(w.node.Budget.Copies()/2))
+	}
 	if now := w.next(min(most, w.segments.MaxRound()), mostBytes, true); len(now) > 0 {
 		res, errs, err := w.segments.AppendAll(appendsOf(now), len(w.queue) > len(now) || slices.ContainsFunc(now, w.hurries))
 		if err != nil {

@@ -116,7 +116,7 @@ func (b Budget) LogFile() int64 { return min(max(b.process()/16>>20, 2), 64) << 
 
 // Copies returns the bytes that replicas which copy segments may read ahead. The same amount may wait to be sent to
 // peers.
-func (b Budget) Copies() int64 { return min(b.process()/64, 64<<20) }
+func (b Budget) Copies() int64 { return min(b.process()/64, 128<<20) }
 
 // Compaction returns the bytes for the key maps and buffers of all compactions, unless log.cleaner.dedupe.buffer.size is set.
 func (b Budget) Compaction() int64 { return b.process() / 16 }

@@ -186,7 +186,7 @@ func (q *Queue) waitingLanes() (lanes []*lane) {
 
 // room returns the memory for a copy's turn. It exceeds the estimate of a short copy, which should take only one write.
 func (q *Queue) room(e *entry) int64 {
-	return max(min(e.Left/2*3, q.node.Budget.Copies()/8, maxRoom), minRoom, int64(e.MinRoom))
+	return max(min(e.Left+e.Left/8, q.node.Budget.Copies()/8, maxRoom), minRoom, int64(e.MinRoom))
 }
 
 // next returns the copy that gets a turn now, or nil.
