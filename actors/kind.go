@@ -72,7 +72,7 @@ var kindTable = [kindCount]struct {
 	KindWAL:           {"wal", frequent},
 	KindLogDisk:       {"log-disk", frequent},
 	KindSegmentWriter: {"segment-writer", dedicated},
-	KindSegmentReader: {"segment-reader", dedicated},
+	KindSegmentReader: {"segment-reader", frequent},
 	KindCompactor:     {"compactor", dedicated},
 	KindCleaner:       {"cleaner", dedicated},
 	KindTelemetry:     {"telemetry", dedicated},

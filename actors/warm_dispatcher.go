@@ -17,8 +17,8 @@ func newWarmDispatcher() *warmDispatcher {
 // close makes goroutines exit instead of waiting for reuse.
 func (d *warmDispatcher) close() { close(d.closed) }
 
-// keptGoroutines is enough for the WAL writer and its rounds.
-const keptGoroutines = 4
+// keptGoroutines is enough for the WAL writer, its rounds, and a few segment readers.
+const keptGoroutines = 12
 
 // Schedule implements actor.Dispatcher.
 func (d *warmDispatcher) Schedule(f func()) {

@@ -61,6 +61,7 @@ type Client struct {
 	// sentAway has the offset with which the client was last sent to a replica in its rack, by partition.
 	sentAway map[wal.GroupID]kafka.Offset
 	lag      lagTrend
+	pace     fetchPace
 	fetching *fetchActivity // nil until the first fetch
 	begun    bool           // it has sent a request other than those of SASL
 	// referable is set if the client can be sent to other brokers, until it gets usable metadata; see referral.go.

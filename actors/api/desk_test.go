@@ -20,6 +20,7 @@ import (
 
 // desk stands for a connection: the test answers what calls ask, and lets time pass.
 type desk struct {
+	socket func(parts [][]byte) // if set, it gets the answers
 	*stage.Stage
 	t       *testing.T
 	client  *Client
@@ -129,7 +130,11 @@ func (d *desk) After(by time.Duration, f func()) func() {
 }
 
 func (d *desk) Answer(_ *Call, parts [][]byte, sent func()) {
-	d.answers = append(d.answers, slices.Concat(parts...))
+	if d.socket != nil {
+		d.socket(parts)
+	} else {
+		d.answers = append(d.answers, slices.Concat(parts...))
+	}
 	if sent != nil {
 		sent()
 	}

@@ -14,6 +14,7 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
+	"chronik/wal/segment"
 )
 
 // wanted is what a client asks for of a partition.
@@ -43,10 +44,12 @@ type found struct {
 	readBytes int   // the limit of that read
 	first     bool  // it returns the first batch of the response, whatever its size
 	paced     bool  // it is background work
+	mapped    bool  // it may return batches in a mapping
 	pid       *actor.PID
 	code      kerror.Code
 	reply     *message.FetchReply // the latest
 	batches   [][]byte
+	summaries []segment.Summary // of batches that may be mapped, and must not be read; otherwise nil
 	aborted   []message.AbortedTransaction
 	size      int
 	full      bool         // there is more to read, but the next batch does not fit
@@ -86,6 +89,7 @@ const manyPartitions = 32
 func fetch(c *Call) {
 	req := c.Request.(*kmsg.FetchRequest)
 	f := &fetchCall{Call: c, req: req, im: c.Image()}
+	c.Client.pace.asked(c.Monotonic())
 	f.undelayed = f.ignoresDelay()
 	f.limit = max(int(req.MaxBytes), 0)
 	if most := c.Config().FetchMaxBytes; most > 0 {

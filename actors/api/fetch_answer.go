@@ -10,7 +10,6 @@ import (
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
-	"chronik/wal/vfs"
 )
 
 // answer sends the response. Batches are sent from where they are in memory, without a copy.
@@ -24,6 +23,7 @@ func (f *fetchCall) answer() {
 		resp.SessionID = f.session.id
 	}
 	var batches [][][][]byte
+	sent := 0
 	topics := map[partKey]int{}
 	leaders := map[kafka.NodeID]bool{}
 	for _, p := range f.parts {
@@ -55,7 +55,9 @@ func (f *fetchCall) answer() {
 		resp.Topics[at].Partitions = append(resp.Topics[at].Partitions, x)
 		batches[at] = append(batches[at], p.batches)
 		f.count(p)
+		sent += p.size
 	}
+	f.Client.pace.answered(sent, f.Monotonic())
 	f.endpoints(resp, leaders)
 	if f.session != nil {
 		f.endSession()
@@ -145,10 +147,12 @@ func (f *fetchCall) endpoints(resp *kmsg.FetchResponse, leaders map[kafka.NodeID
 // count updates the metrics for records sent.
 func (f *fetchCall) count(p *fetchPart) {
 	n := 0
-	_ = vfs.Guard(func() { // a batch that cannot be read cannot be sent either
-		for _, b := range p.batches {
+	for i, b := range p.batches {
+		if p.summaries != nil {
+			n += int(p.summaries[i].Records)
+		} else {
 			n += int(binary.BigEndian.Uint32(b[57:]))
 		}
-	})
+	}
 	f.countSent(f.im, p.part, n, p.size)
 }

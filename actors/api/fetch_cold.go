@@ -8,7 +8,6 @@ import (
 	"chronik/actors/node/background"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
-	"chronik/wal/segment"
 )
 
 // saturatedRead is the number of bytes after which a fetch starts no further read on a saturated disk. Its reads are queued
@@ -21,7 +20,7 @@ func (f *fetchCall) readCold() {
 	f.done = true
 	slices.SortStableFunc(f.parts, byRank)
 	f.reportRemoteErrors()
-	room := f.Client.Shared.fetchRoom(f.Client.user)
+	room, slow := f.Client.pacedRoom()
 	if room <= 0 && slices.ContainsFunc(f.parts, (*fetchPart).hasRecords) {
 		f.awaitMemory()
 		return
@@ -64,6 +63,7 @@ func (f *fetchCall) readCold() {
 	paced := len(cold) > 0 && f.Client.lag.gaining(f.Monotonic(), cold)
 	for _, p := range cold {
 		p.paced = paced || saturated
+		p.mapped = !slow
 		reader := f.Client.Node.SegmentReader
 		if p.remote == remoteReady {
 			reader = f.Client.Node.RemoteReader
@@ -91,7 +91,7 @@ func (p *fetchPart) read(to message.ReplyTo) any {
 	}
 	r := *p.reply.Cold
 	r.MaxBytes, r.MinOne = p.readBytes, p.first
-	return &message.ReadCold{ReplyTo: to, Range: r, Paced: p.paced, Mapped: true}
+	return &message.ReadCold{ReplyTo: to, Range: r, Paced: p.paced, Mapped: p.mapped}
 }
 
 // hasRecords reports whether the replica has sent batches, or named a range that can be read at once.
@@ -144,6 +144,7 @@ func (f *fetchCall) coldDone() {
 		if p.first {
 			p.hole, p.first, p.reply.Cold, p.remote = true, false, nil, notRemote
 		}
+		p.summaries = nil
 	}
 	f.done = false
 	f.adopt()
@@ -173,14 +174,19 @@ func (p *fetchPart) trim(room int, first bool) {
 	p.batches = p.batches[:keep]
 }
 
+// end returns the offset after the batches, of which there must be some.
+func (p *fetchPart) end() kafka.Offset {
+	last := len(p.batches) - 1
+	if p.summaries != nil {
+		return p.summaries[last].End
+	}
+	return nextOffset(p.batches[last])
+}
+
 // coldRead takes a segment reader's reply, and returns how many bytes of memory it holds.
 func (f *fetchCall) coldRead(p *fetchPart, r *message.ColdRead, ok bool) (held int) {
 	if ok && r.Free != nil {
 		f.free = append(f.free, r.Free)
-	}
-	var end kafka.Offset
-	if ok && len(r.Batches) > 0 {
-		end, ok = segment.EndOf(r.Batches)
 	}
 	switch {
 	case !ok, r.Err != nil:
@@ -189,12 +195,12 @@ func (f *fetchCall) coldRead(p *fetchPart, r *message.ColdRead, ok bool) (held i
 	case r.Pending: // evicted meanwhile, or other readers have used up the rate
 		p.remote, p.first = remotePending, false
 	default:
-		p.batches = r.Batches
+		p.batches, p.summaries = r.Batches, r.Summaries
 		for _, b := range r.Batches {
 			p.size += len(b)
 		}
 		if len(r.Batches) > 0 {
-			p.aborted = message.MergeAborted(p.aborted, r.Aborted, end)
+			p.aborted = message.MergeAborted(p.aborted, r.Aborted, p.end())
 		}
 		held = max(p.size, r.Held)
 	}

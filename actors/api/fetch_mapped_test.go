@@ -3,10 +3,11 @@ package api
 import (
 	"errors"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"chronik/actors/message"
-	"chronik/protocol/kerror"
+	"chronik/wal/segment"
 	"chronik/wal/vfs"
 )
 
@@ -34,16 +35,18 @@ func unreadable(t *testing.T) []byte {
 	return b
 }
 
-func TestFetchSurvivesFaultInMapping(t *testing.T) {
+// A page that is cold would stall the connection's actor, and one that is gone would end the process.
+func TestFetchDoesNotReadMappedBatches(t *testing.T) {
 	batches := [][]byte{unreadable(t)}
 	d := newDesk(t)
-	d.request(11, fetchOf(1, 1<<20))
+	var sent [][]byte
+	d.socket = func(parts [][]byte) { sent = parts }
+	req := fetchOf(1, 1<<20)
+	req.SessionEpoch = 0
+	d.request(11, req)
 	answer(d, inSegment)
-	d.asked[0].then(&message.ColdRead{Batches: batches})
-	if got := kerror.Code(answeredFetch(t, d, 11).Topics[0].Partitions[0].ErrorCode); got != kerror.KafkaStorageError {
-		t.Errorf("the answer is %v", got)
+	d.asked[0].then(&message.ColdRead{Batches: batches, Summaries: []segment.Summary{{End: 1, Records: 1}}})
+	if !slices.ContainsFunc(sent, vfs.IsMapped) {
+		t.Error("the batch was not handed to the socket")
 	}
-	var p fetchPart
-	p.batches = batches
-	new(fetchCall).count(&p) // the file may also be emptied after the read
 }

@@ -12,7 +12,6 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 	"chronik/wal"
-	"chronik/wal/segment"
 )
 
 // A partition of a fetch session that has nothing to report becomes idle: the session sets a watch on its replica, and
@@ -115,9 +114,7 @@ func (f *fetchCall) endSession() {
 		if len(p.batches) > 0 {
 			s.moveLast(p)
 			s.served = append(s.served, p)
-			if end, ok := segment.EndOf(p.batches); ok {
-				next.offset = end
-			}
+			next.offset = p.end()
 		}
 		if f.upToDate(p, next.offset) {
 			s.startWatch(p, next)

@@ -112,7 +112,7 @@ type ReadCold struct {
 	ReplyTo
 	Range segment.ColdRange
 	Paced bool // it is background work if it needs the disk
-	// Mapped allows batches in a vfs.Mapping. They may only be read inside vfs.Guard, or be sent, and not after Free.
+	// Mapped allows batches in a vfs.Mapping. Their pages may be cold or gone, so they may only be sent, and not after Free.
 	Mapped bool
 }
 
@@ -120,11 +120,13 @@ type ReadCold struct {
 type ColdRead struct {
 	Answered
 	Batches [][]byte
-	Held    int                  // bytes of the buffer that Batches point into, which may be far more than theirs
-	Free    func()               // may be called once, when nothing points into Batches any more; may be nil
-	Aborted []AbortedTransaction // those in Batches, as far as Range.Txns lists them
-	Pending bool                 // only for ReadRemote: the first batch is not downloaded yet, or must wait for the rate limit
-	Err     error
+	// Summaries describes Batches, if ReadCold.Mapped allowed them to be in a mapping.
+	Summaries []segment.Summary
+	Held      int                  // bytes of the buffer that Batches point into, which may be far more than theirs
+	Free      func()               // may be called once, when nothing points into Batches any more; may be nil
+	Aborted   []AbortedTransaction // those in Batches, as far as Range.Txns lists them
+	Pending   bool                 // only for ReadRemote: the first batch is not downloaded yet, or must wait for the rate limit
+	Err       error
 }
 
 // ReadEntries asks the copy server to answer a SegmentRequest over a link.

@@ -56,6 +56,7 @@ func (w *Writer) awaitLevel(ctx actor.Context) {
 		answerLater(ctx, w.node, levelEvery, ctx.Self(), &levelDue{})
 	}
 	w.checkLevel()
+	w.collectSoon(ctx)
 }
 
 // collectSoon starts the background work, unless it is running.

@@ -95,7 +95,6 @@ func (w *Writer) Receive(ctx actor.Context) {
 		w.usage.register(w.node.Metrics)
 		w.cacher = newCacher(w.node, w.segments.Cache())
 		w.awaitLevel(ctx)
-		w.collectSoon(ctx)
 	case *levelDue:
 		w.awaitLevel(ctx)
 	case *message.WriteSegment:
@@ -370,7 +369,8 @@ func (r *Reader) read(ctx actor.Context, m *message.ReadCold) {
 	}, &r.ahead)
 	r.ahead.Now, r.ahead.Window = r.node.Env.Clock.Monotonic(), min(r.node.Budget.Memory()/16, maxWindow)
 	r.ahead.Saturated = r.node.Background.Saturated(r.ahead.Now)
-	if m.Paced && r.node.Background.Contended(r.ahead.Now) {
+	// Commits wait behind a chunk, which is brief only on a disk that allows replays the largest pieces.
+	if m.Paced && r.node.Background.Contended(r.ahead.Now) && r.node.Background.Piece(background.ColdRead) < background.MaxPiece {
 		r.ahead.Window = 0
 	}
 	r.ahead.Mapped = 0
@@ -378,6 +378,10 @@ func (r *Reader) read(ctx actor.Context, m *message.ReadCold) {
 		r.ahead.Mapped = r.node.Budget.Mapped()
 	}
 	batches, rows, err := reader.ReadCommitted(m.Range)
+	var summaries []segment.Summary
+	if m.Mapped && err == nil {
+		summaries, err = segment.Summarize(batches)
+	}
 	if release := r.ahead.Release(); release != nil {
 		buffer.Free = release // a buffer of an earlier try is left to the collector
 	}
@@ -387,6 +391,7 @@ func (r *Reader) read(ctx actor.Context, m *message.ReadCold) {
 		report(ctx, r.node, m.Range.Group, err)
 	}
 	out := &message.ColdRead{Answered: message.Answered{Token: m.Token}, Batches: batches, Held: cap(buffer.Payload), Free: buffer.Free, Err: err}
+	out.Summaries = summaries
 	for _, a := range rows {
 		out.Aborted = append(out.Aborted, message.AbortedTransaction{ProducerID: kafka.ProducerID(a.Producer), FirstOffset: kafka.Offset(a.First)})
 	}

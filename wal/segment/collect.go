@@ -65,7 +65,7 @@ func (s *Segments) Pause(paused bool) { s.collector.paused = paused }
 
 // Background reports whether Collect may have anything to do, now or later.
 func (s *Segments) Background() bool {
-	return s.journal != nil || s.reserved < s.wanted || (s.log != nil && s.log.Offers.Len() > 0) ||
+	return s.sharing() || s.journal != nil || s.reserved < s.wanted ||
 		len(s.catalog.files())+len(s.purge.deletedGroups)+len(s.purge.removedSegments)+len(s.purge.due) > 0
 }
 

@@ -69,9 +69,10 @@
 //  14. The dead bytes in kept files are bounded by a fixed amount plus a share of all segments' bytes (collect.go), and
 //     no file keeps deleted records for long (purge.go, erase.go).
 //
-//  15. Nothing changes a batch that was returned in a mapping, not even in a socket's queue: a kept file whose pages are
-//     in use is drained instead of erased, and emptied at once instead of in pieces (mappings.go). Pages that no socket
-//     has yet then fault. The kernel may also reclaim those; what it reads again is not verified again.
+//  15. Nothing changes a batch that was returned in a mapping, not even in a socket's queue, except a repair that a majority
+//     of replicas forces (Mend.Other). A kept file whose pages are in use is drained instead of erased, and any such file
+//     is emptied at once instead of in pieces (mappings.go). Pages that no socket has yet then fault. The kernel may also
+//     reclaim those; what it reads again is not verified again.
 //
 //  16. The cache returns a batch only if it matches its row. A slab that a reader has had is freed, but never reused.
 //

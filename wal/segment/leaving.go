@@ -16,7 +16,7 @@ const (
 	// leavingPiece is how much of a removed file is freed at a time, in bytes. On a device mounted with the
 	// option discard, freeing half a gigabyte at once takes 140 to 200 ms, in which every commit of the log
 	// waits. With pieces of this size, 10 ms apart, none waited longer than 4 ms.
-	leavingPiece = 2 << 20
+	leavingPiece = vfs.ChunkSize
 	// leastLeaving is the size that a small file counts as, since removing it is work, too.
 	leastLeaving = 4 << 10
 	// deletedSuffix ends the names of directories whose content no manifest names any more. goneName is the
@@ -132,7 +132,8 @@ func (l *Leaving) free(whole bool) (freed int64, err error) {
 	if size == 0 {
 		size, _ = l.fs.Stat(name)
 	}
-	if rest := size - leavingPiece; rest > 0 && !whole && l.shorten(name, rest) {
+	// A cut within a chunk would zero the rest of its huge page, which a reader may have mapped since InUse was checked.
+	if rest := (size - 1) & -leavingPiece; rest > 0 && !whole && l.shorten(name, rest) {
 		l.size = rest // counted here, since a file that is still being written to would never get empty
 		return leavingPiece, nil
 	}
@@ -143,11 +144,11 @@ func (l *Leaving) free(whole bool) (freed int64, err error) {
 	return max(size, leastLeaving), err
 }
 
-// remove deletes a file, if it exists. A stalled response would keep the blocks of a kept file that it has mapped, so
+// remove deletes a file, if it exists. A stalled response would keep the blocks of a file that it has mapped, so
 // that is also emptied: pages that a socket has stay as they are, and the others fail its connection.
 func remove(fsys vfs.FS, name string) error {
 	var mapped vfs.File
-	if wal.IsKept(name) {
+	if hasBatches(name) {
 		if f, err := fsys.Open(name); err == nil {
 			defer func() { _ = f.Close() }()
 			if vfs.InUse(f) && onlyName(fsys, name) {
@@ -163,6 +164,9 @@ func remove(fsys vfs.FS, name string) error {
 	}
 	return nil
 }
+
+// hasBatches reports whether a file is of a kind that reads map.
+func hasBatches(name string) bool { return wal.IsKept(name) || path.Ext(name) == ".log" }
 
 // onlyName reports whether a file is known to have no other hard link.
 func onlyName(fsys vfs.FS, name string) bool {
@@ -180,7 +184,7 @@ func (l *Leaving) shorten(name string, size int64) bool {
 		return false
 	}
 	defer func() { _ = f.Close() }()
-	if wal.IsKept(name) && vfs.InUse(f) {
+	if hasBatches(name) && vfs.InUse(f) {
 		return false
 	}
 	return f.Truncate(size) == nil

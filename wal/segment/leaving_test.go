@@ -49,7 +49,7 @@ func TestLeaving(t *testing.T) {
 	if !l.Look() {
 		t.Fatal("there is nothing to be freed")
 	}
-	for _, want := range []int64{leavingPiece + 1, 1} {
+	for _, want := range []int64{2 * leavingPiece, leavingPiece} {
 		if more, err := l.Free(false); err != nil || !more {
 			t.Fatal(more, err)
 		}

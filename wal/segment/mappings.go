@@ -2,6 +2,7 @@ package segment
 
 import (
 	"hash/crc32"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -9,54 +10,79 @@ import (
 
 	"chronik/protocol/batch"
 	"chronik/protocol/kafka"
-	"chronik/wal"
 	"chronik/wal/vfs"
 )
 
-// A read for a socket may return large batches where they are, in a mapping of their kept file. Only kept files are
-// mapped: they are never written again, repaired or reused. While vfs.InUse, they are neither erased (erase.go)
-// nor cut, except to nothing once they are deleted (leaving.go).
+// A read for a socket may return batches where they are, in a mapping. A kept file is mapped whole, since a partition's
+// batches are all over it; a segment's own file is mapped in windows. While vfs.InUse, a file is neither erased (erase.go)
+// nor cut, except to nothing once it is deleted (leaving.go).
 const (
 	// leastMapped is the minimum size of a mapped read, in multiples of the log's LargeEntry. A smaller read is cheaper to
 	// copy.
 	leastMapped = 8
+	// A window has up to maxMappedWindow bytes, and less if leastWindows of them would exceed the node's limit.
+	maxMappedWindow, leastWindows = 32 << 20, 64
 	// An unused mapping is dropped after mappingIdle, or already after mappingBusy if another file needs its slot.
 	mappingIdle = 500 * time.Millisecond
 	mappingBusy = 50 * time.Millisecond
-	// maxMappings bounds the mappings of a node, whatever its memory.
-	maxMappings = 64
+	// maxMapped bounds the mapped bytes of a node, whatever its memory, and thus the number of its mappings.
+	maxMapped = 4 << 30
 )
 
-// mappings lets the readers of a directory share the mappings of kept files. It is safe for concurrent use.
+// mappings lets the readers of a directory share mappings. It is safe for concurrent use.
 type mappings struct {
 	mu      sync.Mutex
 	shared  []sharedMapping
 	erasing uint64 // the file generation that must not be mapped, or 0
 	closed  bool
-	count   atomic.Int64 // includes those that only responses still hold
+	bytes   atomic.Int64 // includes mappings that only responses still hold
+	// expiring says that Collect runs, and drops idle mappings. Until then, no segment's own file is mapped.
+	expiring atomic.Bool
+}
+
+// mappedFile names a kept file or a segment's own file. The name of the latter may be used again, so a mapping can be of an
+// earlier file. Its batches then do not verify, or are just as good.
+type mappedFile struct {
+	gen uint64
+	own string
+}
+
+// heldMapping is a reference to a mapping. Its file is zero for a slab of the cache.
+type heldMapping struct {
+	*vfs.Mapping
+	mappedFile
 }
 
 type sharedMapping struct {
-	*vfs.Mapping
-	gen  uint64
+	heldMapping
 	used time.Duration
 }
 
-// find returns a reference to the mapping of a file, or nil.
-func (s *mappings) find(gen uint64, now time.Duration) *vfs.Mapping {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.retain(gen, now)
+// has reports whether a mapping can have a part of a file. A kept file has no windows.
+func (m *heldMapping) has(file mappedFile, offset, length int64) bool {
+	return m.mappedFile == file && (file.own == "" || m.Covers(offset, length))
 }
 
-func (s *mappings) retain(gen uint64, now time.Duration) *vfs.Mapping {
-	i := slices.IndexFunc(s.shared, func(m sharedMapping) bool { return m.gen == gen })
-	if i < 0 {
-		return nil
+// find returns a mapping with a part of a file, or nil. l holds it.
+func (s *mappings) find(file mappedFile, offset, length int64, l *Lookahead) *vfs.Mapping {
+	if last := len(l.held) - 1; last >= 0 && l.held[last].has(file, offset, length) {
+		return l.held[last].Mapping
 	}
-	s.shared[i].used = now
-	s.shared[i].Retain()
-	return s.shared[i].Mapping
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.retain(file, offset, length, l)
+}
+
+func (s *mappings) retain(file mappedFile, offset, length int64, l *Lookahead) *vfs.Mapping {
+	for i := range s.shared {
+		if m := &s.shared[i]; m.has(file, offset, length) {
+			m.used = l.Now
+			m.Retain()
+			l.held = append(l.held, m.heldMapping)
+			return m.Mapping
+		}
+	}
+	return nil
 }
 
 // drop stops sharing some mappings.
@@ -80,12 +106,12 @@ func (s *mappings) dropUnusedSince(t time.Duration) {
 	s.drop(func(m *sharedMapping) bool { return m.used < t })
 }
 
-// exclude keeps one file from being mapped until the next call. 0 is no file.
+// exclude keeps one kept file from being mapped until the next call. 0 is no file.
 func (s *mappings) exclude(gen uint64) {
 	s.mu.Lock()
 	s.erasing = gen
 	s.mu.Unlock()
-	s.drop(func(m *sharedMapping) bool { return m.gen == gen })
+	s.drop(func(m *sharedMapping) bool { return m.mappedFile == mappedFile{gen: gen} })
 }
 
 func (s *mappings) close() {
@@ -95,34 +121,73 @@ func (s *mappings) close() {
 	s.drop(func(*sharedMapping) bool { return true })
 }
 
-// mapFile returns a reference to a mapping of an open kept file, or nil.
-func (c *catalog) mapFile(gen uint64, f vfs.File, l *Lookahead) *vfs.Mapping {
-	s, most := &c.mappings, min(l.Mapped/c.fileSize, maxMappings)
-	if s.count.Load() >= most {
+// reserve counts a new mapping against the limit, or returns false.
+func (s *mappings) reserve(bytes int64, l *Lookahead) bool {
+	most := min(l.Mapped, maxMapped)
+	if s.bytes.Load()+bytes > most {
 		s.dropUnusedSince(l.Now - mappingBusy)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if m := s.retain(gen, l.Now); m != nil {
-		return m
+	if s.bytes.Add(bytes) > most {
+		s.bytes.Add(-bytes)
+		return false
 	}
-	// The reader's own list of files may be older than the file's deletion.
-	if s.closed || s.erasing == gen || s.count.Load() >= most || c.files().find(gen) == nil {
-		return nil
-	}
-	m, err := vfs.Map(f, func() { s.count.Add(-1) })
-	if err != nil {
-		return nil
-	}
-	s.count.Add(1)
-	s.shared = append(s.shared, sharedMapping{Mapping: m, gen: gen})
-	return s.retain(gen, l.Now)
+	return true
 }
 
-// heldMapping is a read's reference to the mapping of a file.
-type heldMapping struct {
-	*vfs.Mapping
-	gen uint64
+// mapFile returns a new mapping with a part of an open file, or nil. l holds it.
+func (c *catalog) mapFile(file mappedFile, f vfs.File, offset, length int64, l *Lookahead) *vfs.Mapping {
+	s := &c.mappings
+	from, size, charge := int64(0), int64(math.MaxInt64), c.fileSize
+	if file.own != "" {
+		from, size = vfs.Chunks(offset, max(length, min(l.Mapped/leastWindows, maxMappedWindow)))
+		charge = size
+		s.drop(func(m *sharedMapping) bool { return m.has(file, offset-1, 1) }) // the reader has left that window
+	}
+	if !s.reserve(charge, l) {
+		return nil
+	}
+	unreserve := func() { s.bytes.Add(-charge) }
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m := s.retain(file, offset, length, l)
+	// The reader's own list of kept files may be older than the file's deletion.
+	forbidden := file.own == "" && (s.erasing == file.gen || c.files().find(file.gen) == nil)
+	if m != nil || s.closed || forbidden {
+		unreserve()
+		return m
+	}
+	m, err := vfs.MapChunks(f, from, size, unreserve)
+	if err != nil {
+		unreserve()
+		return nil
+	}
+	s.shared = append(s.shared, sharedMapping{heldMapping{m, file}, l.Now})
+	return s.retain(file, offset, length, l)
+}
+
+// mappedPart returns a part of a file in a mapping that l holds, or nil. open may return nil.
+func (c *catalog) mappedPart(file mappedFile, open func() vfs.File, offset, length int64, l *Lookahead) []byte {
+	m := c.mappings.find(file, offset, length, l)
+	if m != nil {
+		part := m.Part(offset, length)
+		if part != nil && l.cold {
+			return m.Reload(offset, length)
+		}
+		if part != nil {
+			return part
+		}
+	}
+	f := open()
+	if f == nil || !vfs.Mappable(f, offset, length) {
+		return nil
+	}
+	if m == nil {
+		m = c.mapFile(file, f, offset, length, l)
+	}
+	if m == nil {
+		return nil
+	}
+	return m.Populate(offset, length)
 }
 
 // Release returns a function to call once, when the batches of the last read are no longer used. It is nil if they are not
@@ -146,21 +211,62 @@ func (l *Lookahead) dropHeld() {
 	}
 }
 
-// EndOf returns the offset after the batches of a read, which may be in a mapping. ok is false if reading the mapping
-// faults.
-func EndOf(batches [][]byte) (end kafka.Offset, ok bool) {
-	var h batch.Header
-	err := vfs.Guard(func() { h, _ = batch.ParseHeader(batches[len(batches)-1]) })
-	return h.NextOffset(), err == nil
+// Summary has the fields of a batch that a fetch needs, so that only segment readers and sockets touch mapped pages.
+type Summary struct {
+	End     kafka.Offset
+	Records int32
+}
+
+// Summarize returns the summaries of batches, which may be in a mapping. The error is a vfs.ErrFault.
+func Summarize(batches [][]byte) ([]Summary, error) {
+	all := make([]Summary, len(batches))
+	err := vfs.Guard(func() {
+		for i, b := range batches {
+			h, _ := batch.ParseHeader(b)
+			all[i] = Summary{h.NextOffset(), h.RecordCount}
+		}
+	})
+	return all, err
 }
 
 // mappedBatches returns the verified batches of consecutive rows in mappings, or nil. The caller then falls back to a
 // copying read, which reports any corruption.
-func (s *openSegment) mappedBatches(rows []row, size int, l *Lookahead) [][]byte {
-	b, ok := s.log.(*placedBatches)
-	if !ok || l.Mapped == 0 || size < max(len(rows), leastMapped)*b.group.catalog.largeEntry {
+func (c *catalog) mappedBatches(s *openSegment, rows []row, size int, l *Lookahead) (out [][]byte) {
+	switch b, placed := s.log.(*placedBatches); {
+	case l.Mapped == 0 || size < leastMapped*c.largeEntry:
+	case l.own != nil && c.mappings.expiring.Load():
+		out = c.mapOwn(s.name, rows, int64(size), l)
+	case l.own == nil && placed && size >= len(rows)*c.largeEntry:
+		out = b.mapKept(rows, l)
+	}
+	verified := 0
+	_ = vfs.Guard(func() { // after a fault, some are not verified
+		for verified < len(out) && crc32.Checksum(out[verified], castagnoli) == rows[verified].crc {
+			verified++
+		}
+	})
+	if verified < len(rows) {
 		return nil
 	}
+	return out
+}
+
+// mapOwn returns the batches of rows in a mapping of the segment's own file, or nil.
+func (c *catalog) mapOwn(name string, rows []row, size int64, l *Lookahead) [][]byte {
+	rest := c.mappedPart(mappedFile{own: name}, func() vfs.File { return l.own }, rows[0].pos, size, l)
+	if rest == nil {
+		return nil
+	}
+	out := make([][]byte, len(rows))
+	for i := range rows {
+		n := rows[i].length
+		out[i], rest = rest[:n:n], rest[n:]
+	}
+	return out
+}
+
+// mapKept returns the batches of rows in mappings of their kept files, or nil.
+func (b *placedBatches) mapKept(rows []row, l *Lookahead) [][]byte {
 	out, i := make([][]byte, len(rows)), b.next
 	for k, row := range rows {
 		var r ref
@@ -171,49 +277,16 @@ func (s *openSegment) mappedBatches(rows []row, size int, l *Lookahead) [][]byte
 		if f == nil || !f.Kept() || row.pos < r.pos || row.pos+int64(row.length) > r.end() {
 			return nil
 		}
-		out[k] = b.mappedPart(f, int64(r.offset)+row.pos-r.pos, int64(row.length), l)
+		open := func() vfs.File {
+			if b.switchFile(f.Gen) != nil {
+				return nil
+			}
+			return b.shared
+		}
+		out[k] = b.group.catalog.mappedPart(mappedFile{gen: f.Gen}, open, int64(r.offset)+row.pos-r.pos, int64(row.length), l)
 		if out[k] == nil {
 			return nil
 		}
 	}
-	verified := 0
-	_ = vfs.Guard(func() { // after a fault, some are not verified
-		for verified < len(rows) && crc32.Checksum(out[verified], castagnoli) == rows[verified].crc {
-			verified++
-		}
-	})
-	if verified < len(rows) {
-		return nil
-	}
 	return out
-}
-
-// mappedPart returns a part of a kept file in its mapping, or nil.
-func (b *placedBatches) mappedPart(f *wal.SharedFile, offset, length int64, l *Lookahead) []byte {
-	c, last := b.group.catalog, len(l.held)-1
-	var m *vfs.Mapping
-	if last >= 0 && l.held[last].gen == f.Gen {
-		m = l.held[last].Mapping
-	} else {
-		m = c.mappings.find(f.Gen, l.Now)
-		if m != nil {
-			l.held = append(l.held, heldMapping{m, f.Gen})
-		}
-	}
-	if m != nil {
-		if part := m.Part(offset, length); part != nil {
-			return part
-		}
-	}
-	if b.switchFile(f.Gen) != nil || b.shared == nil || !vfs.Mappable(b.shared, offset, length) {
-		return nil
-	}
-	if m == nil {
-		m = c.mapFile(f.Gen, b.shared, l)
-		if m == nil {
-			return nil
-		}
-		l.held = append(l.held, heldMapping{m, f.Gen})
-	}
-	return m.Populate(offset, length)
 }

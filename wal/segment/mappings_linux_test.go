@@ -4,6 +4,7 @@ package segment
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -39,8 +40,8 @@ func TestFaultInMappingFailsTheRead(t *testing.T) {
 	mapped, release := n.mustMap(t, 3)
 	defer release()
 	disktest.Must(t, f.Truncate(0))
-	if _, ok := EndOf([][]byte{mapped}); ok {
-		t.Error("a batch in an emptied file has an end")
+	if _, err := Summarize([][]byte{mapped}); !errors.Is(err, vfs.ErrFault) {
+		t.Error("a batch in an emptied file has a summary")
 	}
 	if batches, _, err := n.readMapped(3, plenty); err == nil {
 		t.Errorf("%d batches were read from an emptied file", len(batches))

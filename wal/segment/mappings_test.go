@@ -119,26 +119,97 @@ func TestFileIsNotMappedWhileItIsErased(t *testing.T) {
 
 func TestMappedFileIsEmptiedUnlessLinked(t *testing.T) {
 	t.Parallel()
-	for _, linked := range []bool{false, true} {
-		n, disk := mustStart(t, 0)
-		dir := path.Join("data/segments", goneName)
-		disktest.Must(t, disk.MkdirAll(dir))
-		name, want := path.Join(dir, "1.data"), int64(0)
-		f, err := disk.Create(name)
-		disktest.Must(t, errors.Join(err, f.Truncate(3*leavingPiece)))
-		if linked {
-			disktest.Must(t, disk.Link(name, "backup"))
-			want = 3 * leavingPiece
+	for _, name := range []string{"1.data", "2-0.log"} {
+		for _, linked := range []bool{false, true} {
+			n, disk := mustStart(t, 0)
+			f, name := leavingFile(t, disk, name, 3*leavingPiece)
+			want := int64(0)
+			if linked {
+				disktest.Must(t, disk.Link(name, "backup"))
+				want = 3 * leavingPiece
+			}
+			m, err := vfs.Map(f, func() {})
+			disktest.Must(t, err)
+			leaving := n.segs.Leaving()
+			leaving.Look()
+			more, err := leaving.Free(false)
+			if size, _ := f.Size(); more || err != nil || size != want {
+				t.Errorf("%s, linked: %v; more: %v, %d bytes are left, %v", name, linked, more, size, err)
+			}
+			m.Release()
 		}
-		m, err := vfs.Map(f, func() {})
+	}
+}
+
+// leavingFile creates a file that is to be deleted, and also returns its path.
+func leavingFile(t *testing.T, disk vfs.FS, name string, size int64) (vfs.File, string) {
+	t.Helper()
+	dir := path.Join("data/segments", goneName)
+	disktest.Must(t, disk.MkdirAll(dir))
+	f, err := disk.Create(path.Join(dir, name))
+	disktest.Must(t, errors.Join(err, f.Truncate(size)))
+	return f, path.Join(dir, name)
+}
+
+func TestMappableFileIsCutBetweenChunks(t *testing.T) {
+	t.Parallel()
+	n, disk := mustStart(t, 0)
+	f, _ := leavingFile(t, disk, "2-0.log", 2*vfs.ChunkSize+100)
+	leaving := n.segs.Leaving()
+	leaving.Look()
+	_, err := leaving.Free(false)
+	if size, _ := f.Size(); err != nil || size != 2*vfs.ChunkSize {
+		t.Errorf("%d bytes are left, %v", size, err)
+	}
+}
+
+func TestOwnFileIsMapped(t *testing.T) {
+	t.Parallel()
+	disk := memfs.NewMem()
+	n := withLargePersonal(t, disk)
+	n.drainAll(t)
+	n.segs.collector.changed = true
+	n.wait(t, 10)
+	mapped := &n.segs.catalog.mappings.bytes
+	if _, release, err := n.readMapped(3, vfs.ChunkSize-1); release != nil || err != nil || mapped.Load() > 0 {
+		t.Errorf("a window was mapped beyond the limit: %v", err)
+	}
+	_, first := n.mustMap(t, 3)
+	window := mapped.Load()
+	_, second := n.mustMap(t, 3)
+	if mapped.Load() != window || window != plenty/leastWindows {
+		t.Errorf("one read has mapped %d bytes, and two %d", window, mapped.Load())
+	}
+	first()
+	second()
+	n.wait(t, 1)
+	if mapped.Load() != 0 {
+		t.Error("an idle window stays")
+	}
+
+	name := path.Join("data/segments/3", n.segs.groups[3].state.Segments[0].File())
+	disk.Flip(name, int64(bytes.Index(disktest.Read(t, disk, name), personal)), 1)
+	var corrupt *wal.CorruptionError
+	if batches, release, err := n.readMapped(3, plenty); batches != nil || release != nil || !errors.As(err, &corrupt) {
+		t.Errorf("%d batches of a corrupt file, %v", len(batches), err)
+	}
+}
+
+// A replay on a small node must not need memory for the windows that it has left.
+func TestReplayKeepsOneWindowMapped(t *testing.T) {
+	t.Parallel()
+	const size, read = 8 * vfs.ChunkSize, 700_000
+	f, err := memfs.NewMem().Create("f")
+	disktest.Must(t, errors.Join(err, f.Truncate(size)))
+	var c catalog
+	for pos := int64(0); pos+read <= size; pos += read {
+		_, err := f.WriteAt(personal, pos)
 		disktest.Must(t, err)
-		leaving := n.segs.Leaving()
-		leaving.Look()
-		more, err := leaving.Free(false)
-		if size, _ := f.Size(); more || err != nil || size != want {
-			t.Errorf("linked: %v; more: %v, %d bytes are left, %v", linked, more, size, err)
+		l := &Lookahead{Mapped: 2 * vfs.ChunkSize}
+		if part := c.mappedPart(mappedFile{own: "f"}, func() vfs.File { return f }, pos, read, l); !bytes.HasPrefix(part, personal) {
+			t.Fatalf("%d bytes at %d", len(part), pos)
 		}
-		m.Release()
+		l.dropHeld()
 	}
 }
 
@@ -170,14 +241,14 @@ func TestCorruptMappedBatchIsRepaired(t *testing.T) {
 func TestMappingsAreBounded(t *testing.T) {
 	t.Parallel()
 	n := withLargePersonal(t, memfs.NewMem())
-	count := &n.segs.catalog.mappings.count
+	count := &n.segs.catalog.mappings.bytes
 	if _, release, err := n.readMapped(3, testFileSize-1); release != nil || err != nil || count.Load() > 0 {
 		t.Errorf("a file was mapped beyond the limit: %v", err)
 	}
 	_, release := n.mustMap(t, 3)
 	n.wait(t, 1)
-	if count.Load() != 1 {
-		t.Errorf("%d mappings are counted while a response has one", count.Load())
+	if count.Load() != testFileSize {
+		t.Errorf("%d bytes are counted while a response has one", count.Load())
 	}
 	release()
 	if count.Load() != 0 {

@@ -10,7 +10,8 @@ import (
 
 // The system reads ahead in a file that is read in sequence, but a partition's batches are scattered over shared
 // files. So a read asks for its own batches all at once, and leaves a Prefetch for those of the reads that will follow.
-// While most of a file is in demand, it is read in whole chunks, once for all partitions.
+// While most of a file is in demand, it is read in whole chunks, once for all partitions. A segment's own file is also
+// read ahead in chunks: each read opens it anew, so the system would keep starting over with small pages.
 const (
 	// readsAhead is the read-ahead distance in multiples of the current read's size, up to maxAhead bytes.
 	readsAhead = 4
@@ -30,17 +31,19 @@ type Lookahead struct {
 	// Window is how many bytes of shared files the page cache is trusted to keep until all partitions have read them.
 	// 0 spares the disk: only the partition's own batches are requested, and for one further read.
 	Window int64
-	// Mapped is how many bytes of kept files the node may have mapped. Unless it is 0, batches may be in a vfs.Mapping,
+	// Mapped is how many bytes of files the node may have mapped. Unless it is 0, batches may be in a vfs.Mapping,
 	// and the owner must call Release after each read.
 	Mapped int64
 	// Saturated turns read-ahead off, and keeps the disk's queue short.
 	Saturated bool
 
-	Missed   bool      // the read or Next needs the disk
+	Missed   bool      // the read or Next needs the disk, or an earlier Next has loaded its batches
 	Requests int       // to the disk, if Missed; 0 for one contiguous range
 	Next     *Prefetch // nil if there is nothing to read ahead
 
 	held []heldMapping
+	own  vfs.File // the segment's own file, if that has all batches of the read
+	cold bool     // the page cache lacked some of the read's batches
 
 	// Scratch buffers, reused between reads.
 	index, refs []byte
@@ -78,12 +81,12 @@ func (c *catalog) inLog(r *ref) int64 { return int64(r.file)*c.fileSize + int64(
 
 // prefetch requests the batches of a read unless the page cache has them, and sets Missed and Next. It advances the
 // bookmark.
-func (r *SegmentReader) prefetch(g wal.GroupID, batches Batches, pos, size int64, l *Lookahead, mark *bookmark) {
-	l.Requests = 0
-	b, ok := batches.(*placedBatches)
+func (r *SegmentReader) prefetch(g wal.GroupID, s *openSegment, pos, size int64, l *Lookahead, mark *bookmark) {
+	l.Requests, l.own, l.cold = 0, nil, false
+	b, ok := s.log.(*placedBatches)
 	if !ok {
-		f, ok := batches.(vfs.File)
-		l.Missed = ok && !vfs.Resident(f, pos, size)
+		l.own, _ = s.log.(vfs.File)
+		r.prefetchOwn(s, pos, size, l, mark)
 		return
 	}
 	reads := int64(readsAhead)
@@ -99,7 +102,8 @@ func (r *SegmentReader) prefetch(g wal.GroupID, batches Batches, pos, size int64
 	mark.ref = next
 	mark.ahead = end
 	if len(own) == 0 {
-		l.Missed = b.own != nil && !vfs.Resident(b.own, pos, size)
+		l.own = b.own
+		r.prefetchOwn(s, pos, size, l, mark)
 		return
 	}
 	d := demand{at: r.catalog.inLog(&first), seen: l.Now}
@@ -113,7 +117,7 @@ func (r *SegmentReader) prefetch(g wal.GroupID, batches Batches, pos, size int64
 		mark.hits++
 		return
 	}
-	l.Missed, mark.hits = true, 0
+	l.Missed, l.cold, mark.hits = true, !hasOwn, 0
 	l.Requests = len(own) // read-ahead only moves these requests to an earlier read
 	if l.Saturated {
 		b.loadInTurns(r.fs, own)
@@ -121,10 +125,44 @@ func (r *SegmentReader) prefetch(g wal.GroupID, batches Batches, pos, size int64
 	}
 	chunks := d.share > 0 && r.streams.dense(d, l.Window)
 	if !hasOwn {
-		(&Prefetch{r.fs, own, chunks}).Run()
+		(&Prefetch{fs: r.fs, extents: own, chunks: chunks}).Run()
 	}
 	if !hasAhead {
-		l.Next = &Prefetch{r.fs, slices.Clone(ahead), chunks}
+		l.Next = &Prefetch{fs: r.fs, extents: slices.Clone(ahead), chunks: chunks}
+	}
+}
+
+// prefetchOwn is prefetch for a read from the segment's own file.
+func (r *SegmentReader) prefetchOwn(s *openSegment, pos, size int64, l *Lookahead, mark *bookmark) {
+	f := l.own
+	if f == nil {
+		return
+	}
+	l.cold = !vfs.Resident(f, pos, size)
+	l.Missed = l.cold || pos < mark.loaded
+	if l.Saturated || l.Window == 0 {
+		return
+	}
+	limit := s.bytes
+	if !s.sealed {
+		limit &= -vfs.ChunkSize // the last chunk still gets direct writes
+	}
+	// The page cache is trusted to keep only as much ahead of the reader as it has kept behind it. So a lookup, a slow
+	// consumer, or one of thousands on a small node loads no chunks that would be evicted unread.
+	distance := min(readsAhead*size, maxAhead)
+	for distance >= size && (distance > pos || !vfs.Resident(f, pos-distance, 1)) {
+		distance /= 2
+	}
+	if distance < size || size < leastMapped*int64(r.catalog.largeEntry) {
+		return
+	}
+	if l.cold {
+		request(f, []extent{{from: pos, to: min(pos+size, limit)}}, true)
+	}
+	ahead := extent{from: pos + size, to: min(pos+size+distance, limit)}
+	if ahead.from < ahead.to && !vfs.Resident(f, ahead.to-1, 1) {
+		l.Missed, l.Next = true, &Prefetch{fs: r.fs, own: s.name, extents: []extent{ahead}}
+		mark.loaded = ahead.to
 	}
 }
 
@@ -203,6 +241,7 @@ func (b *placedBatches) resident(all []extent) bool {
 // Prefetch is a list of batches to bring into the page cache. It holds no files, and may be dropped.
 type Prefetch struct {
 	fs      vfs.FS
+	own     string // the segment's file that the extents are in, if they name none
 	extents []extent
 	chunks  bool // the batches around them are wanted, too
 }
@@ -210,6 +249,13 @@ type Prefetch struct {
 // Run loads the batches into the page cache. It may block on the disk, and may be called on any goroutine. Errors are left
 // to the reads.
 func (p *Prefetch) Run() {
+	if p.own != "" {
+		if f, err := p.fs.Open(p.own); err == nil {
+			request(f, p.extents, true)
+			_ = f.Close() // it was only read
+		}
+		return
+	}
 	for rest := p.extents; len(rest) > 0; {
 		shared := rest[0].file
 		n := slices.IndexFunc(rest, func(x extent) bool { return x.file != shared })
@@ -231,7 +277,7 @@ func request(f vfs.File, all []extent, chunks bool) {
 			vfs.Prefetch(f, x.from, x.to-x.from)
 			continue
 		}
-		for at = max(at, x.from/vfs.ChunkSize*vfs.ChunkSize); at < x.to; at += vfs.ChunkSize {
+		for at = max(at, x.from/vfs.ChunkSize*vfs.ChunkSize); max(at, x.from) < x.to; at += vfs.ChunkSize {
 			if from := max(at, x.from); !vfs.Resident(f, from, min(x.to, at+vfs.ChunkSize)-from) {
 				vfs.LoadChunk(f, at)
 			}

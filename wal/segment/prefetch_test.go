@@ -149,7 +149,7 @@ func TestLiveFilesAreNotReadInChunks(t *testing.T) {
 	n, disk := mustStart(t, 1)
 	disktest.Must(t, n.write(2, n.feeds[2].batch(40)))
 	at, d := n.tail[2][0].At, &cachedDisk{FS: disk, resident: map[string][]byte{}}
-	(&Prefetch{d, []extent{{at.File, at.Offset, at.Offset + 100}}, true}).Run()
+	(&Prefetch{fs: d, extents: []extent{{at.File, at.Offset, at.Offset + 100}}, chunks: true}).Run()
 	if d.chunks != 0 || d.ranges != 1 {
 		t.Errorf("%d chunks and %d ranges were requested, want 0 and 1", d.chunks, d.ranges)
 	}

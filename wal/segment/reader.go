@@ -61,6 +61,8 @@ type openSegment struct {
 	log            Batches
 	idx            vfs.File // nil if all rows are pending
 	rows, filed    int64
+	bytes          int64
+	sealed         bool
 	pending        pendingRows
 	name, idxNamed string
 	near           window
@@ -111,7 +113,7 @@ func (r *SegmentReader) open(c *ColdRange) (s *openSegment, err error) {
 
 func (g groupFiles) open(seg *SegmentInfo) (s *openSegment, err error) {
 	s = &openSegment{rows: seg.Rows, filed: seg.filedRows(), pending: pendingRows{place: seg.place},
-		base: seg.Base, generation: seg.Generation, times: seg.times,
+		base: seg.Base, generation: seg.Generation, times: seg.times, bytes: seg.Bytes, sealed: seg.Sealed,
 		name: path.Join(g.dir, seg.File()), idxNamed: path.Join(g.dir, seg.IndexFile())}
 	if s.log, err = g.batches(seg, &s.pending); err != nil {
 		return nil, err
@@ -263,14 +265,14 @@ func (r *SegmentReader) read(s *openSegment, c *ColdRange) ([][]byte, error) {
 	}
 	cached := r.cachedBatches(c.Group, rows, size)
 	if cached == nil {
-		r.prefetch(c.Group, s.log, rows[0].pos, int64(size), l, &mark)
+		r.prefetch(c.Group, s, rows[0].pos, int64(size), l, &mark)
 	}
 	l.rows, mark.row, mark.rows = rows, i, i-start
 	r.streams.put(streamKey{c.Group, rows[len(rows)-1].last + 1}, mark)
 	if cached != nil {
 		return cached, nil
 	}
-	if batches := s.mappedBatches(rows, size, l); batches != nil {
+	if batches := r.catalog.mappedBatches(s, rows, size, l); batches != nil {
 		return batches, nil
 	}
 	l.dropHeld()

@@ -10,6 +10,7 @@ import (
 func (s *Segments) Share() {
 	if s.log != nil {
 		s.log.Enable()
+		s.catalog.mappings.expiring.Store(true)
 	}
 }
 

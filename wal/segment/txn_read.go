@@ -82,11 +82,11 @@ func (r *SegmentReader) ReadCommitted(c ColdRange) (batches [][]byte, aborted []
 		if batches, err = r.Read(c); err != nil || len(batches) == 0 || len(c.Txns) == 0 {
 			return batches, nil, err
 		}
-		end, ok := EndOf(batches)
-		if !ok {
-			continue // a drain has emptied the mapped file
+		last, fault := Summarize(batches[len(batches)-1:])
+		if fault != nil {
+			continue // the mapped file was deleted and emptied
 		}
-		if aborted, err = r.aborted(&c, int64(end)); err == nil {
+		if aborted, err = r.aborted(&c, int64(last[0].End)); err == nil {
 			return batches, aborted, nil
 		}
 		if !errors.Is(err, fs.ErrNotExist) {

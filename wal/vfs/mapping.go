@@ -3,14 +3,17 @@ package vfs
 import (
 	"errors"
 	"fmt"
+	"math"
+	"os"
 	"runtime/debug"
 	"sync/atomic"
 )
 
-// Mapping is a read-only view of a whole file, whose pages a socket can send without a copy. Any access may fault, if
+// Mapping is a read-only view of a file or of some of its chunks, whose pages a socket can send without a copy. Any access may fault, if
 // the system has dropped a page and cannot read it again, so it belongs inside Guard. It is safe for concurrent use.
 type Mapping struct {
 	data      []byte
+	base      int64         // the offset of data in the file
 	populated []atomic.Bool // by chunk
 	populate  func(part []byte) error
 	unmap     func()
@@ -29,26 +32,30 @@ type FileID struct {
 
 // Mapper is implemented by files that can be memory-mapped, and can tell when their pages are no longer referenced.
 type Mapper interface {
-	// MapAll maps the whole file, and calls unmapped when the mapping is removed.
-	MapAll(unmapped func()) (*Mapping, error)
+	// Map implements MapChunks.
+	Map(offset, length int64, unmapped func()) (*Mapping, error)
 	// Cached is Resident, but false if the system cannot tell. The part may reach beyond the end of the file.
 	Cached(offset, length int64) bool
 	InUse() bool
 }
 
-// NewMapping returns a Mapping of data with one reference, for a file's MapAll method. populate prepares one chunk for
+// NewMapping returns a Mapping of data with one reference, for a file's Map method. populate prepares pages for
 // reading, and unmap runs when the last reference is released.
-func NewMapping(data []byte, populate func([]byte) error, unmap func()) *Mapping {
-	m := &Mapping{data: data, populated: make([]atomic.Bool, (len(data)+ChunkSize-1)/ChunkSize), populate: populate, unmap: unmap}
+func NewMapping(data []byte, base int64, populate func([]byte) error, unmap func()) *Mapping {
+	chunks := (len(data) + ChunkSize - 1) / ChunkSize
+	m := &Mapping{data: data, base: base, populated: make([]atomic.Bool, chunks), populate: populate, unmap: unmap}
 	m.refs.Store(1)
 	return m
 }
 
 // Map maps a file, which may then be closed. The caller has one reference. unmapped is called, on any goroutine, when the
 // last one was released, or the Mapping was garbage collected.
-func Map(f File, unmapped func()) (*Mapping, error) {
+func Map(f File, unmapped func()) (*Mapping, error) { return MapChunks(f, 0, math.MaxInt64, unmapped) }
+
+// MapChunks is Map for a result of Chunks, as far as the file reaches.
+func MapChunks(f File, offset, length int64, unmapped func()) (*Mapping, error) {
 	if m, ok := supports[Mapper](f); ok {
-		return m.MapAll(unmapped)
+		return m.Map(offset, length, unmapped)
 	}
 	return nil, errors.ErrUnsupported
 }
@@ -63,8 +70,7 @@ func Mappable(f File, offset, length int64) bool {
 		return false
 	}
 	m, ok := supports[Mapper](f)
-	from, to := offset&-ChunkSize, (offset+length+ChunkSize-1)&-ChunkSize
-	return ok && m.Cached(from, to-from)
+	return ok && m.Cached(Chunks(offset, length))
 }
 
 // InUse reports whether a mapping or a socket, even one of an earlier process, may still reference pages of a file. If so,
@@ -74,29 +80,45 @@ func InUse(f File) bool {
 	return ok && m.InUse()
 }
 
+// Covers reports whether a part of the file is within the mapping.
+func (m *Mapping) Covers(offset, length int64) bool {
+	return offset >= m.base && offset+length <= m.base+int64(len(m.data))
+}
+
 // Part returns a part of the file, or nil unless it is populated.
 func (m *Mapping) Part(offset, length int64) []byte {
-	end := offset + length
-	if end > int64(len(m.data)) {
+	if !m.Covers(offset, length) {
 		return nil
 	}
-	for i := offset / ChunkSize; i*ChunkSize < end; i++ {
+	from := offset - m.base
+	end := from + length
+	for i := from / ChunkSize; i*ChunkSize < end; i++ {
 		if !m.populated[i].Load() {
 			return nil
 		}
 	}
-	return m.data[offset:end:end]
+	return m.data[from:end:end]
 }
 
 // Populate prepares the chunks that a part touches, and returns it. After a bad sector or in a short file it returns nil.
 func (m *Mapping) Populate(offset, length int64) []byte {
-	size := int64(len(m.data))
-	for i := offset / ChunkSize; i*ChunkSize < min(offset+length, size); i++ {
+	from, size := offset-m.base, int64(len(m.data))
+	for i := from / ChunkSize; i*ChunkSize < min(from+length, size); i++ {
 		if !m.populated[i].Load() && m.populate(m.data[i*ChunkSize:min((i+1)*ChunkSize, size)]) == nil {
 			m.populated[i].Store(true)
 		}
 	}
 	return m.Part(offset, length)
+}
+
+// Reload is Part for pages that the system may have reclaimed since Populate. It waits for the disk in a system call,
+// whereas a page fault would keep the Go scheduler from running other goroutines.
+func (m *Mapping) Reload(offset, length int64) []byte {
+	part, from := m.Part(offset, length), offset-m.base
+	if part == nil || m.populate(m.data[from&-int64(os.Getpagesize()):from+length]) != nil {
+		return nil
+	}
+	return part
 }
 
 // Retain adds a reference. The caller must have one.

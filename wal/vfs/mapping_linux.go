@@ -3,11 +3,11 @@
 package vfs
 
 import (
-	"cmp"
 	"errors"
 	"os"
 	"runtime"
 	"slices"
+	"sort"
 	"sync"
 	"sync/atomic"
 	"unsafe"
@@ -19,6 +19,7 @@ import (
 type region struct {
 	from, to uintptr
 	file     FileID
+	base     int64 // the offset of from in the file
 }
 
 // regions has the mappings of the process, whose address space all its nodes share.
@@ -38,7 +39,6 @@ func changeRegions(change func([]region) []region) {
 	regions.Lock()
 	defer regions.Unlock()
 	all := change(slices.Clone(mappedRegions()))
-	slices.SortFunc(all, func(a, b region) int { return cmp.Compare(a.from, b.from) })
 	regions.all.Store(&all)
 }
 
@@ -53,12 +53,26 @@ func IsMapped(b []byte) bool {
 
 // Locate returns the file and the offset of b, if IsMapped.
 func Locate(b []byte) (file FileID, offset int64, mapped bool) {
-	all, at := mappedRegions(), address(b)
-	i, _ := slices.BinarySearchFunc(all, at+1, func(r region, at uintptr) int { return cmp.Compare(r.to, at) })
-	if len(b) == 0 || i == len(all) || all[i].from > at {
+	r := regionOf(b)
+	if r == nil {
 		return FileID{}, 0, false
 	}
-	return all[i].file, int64(at - all[i].from), true
+	return r.file, r.base + int64(address(b)-r.from), true
+}
+
+// regionOf returns the region that b is a part of, or nil.
+func regionOf(b []byte) *region {
+	all, at := mappedRegions(), address(b)
+	i := regionsBelow(all, at)
+	if len(b) == 0 || i == len(all) || all[i].from > at {
+		return nil
+	}
+	return &all[i]
+}
+
+// regionsBelow returns how many regions end at or below an address.
+func regionsBelow(all []region, at uintptr) int {
+	return sort.Search(len(all), func(i int) bool { return all[i].to > at })
 }
 
 // Coalesce joins, in place, the parts that follow each other in one Mapping.
@@ -78,8 +92,8 @@ func continues(a, b []byte) bool {
 	if len(a) == 0 || address(a)+uintptr(len(a)) != address(b) {
 		return false
 	}
-	_, offset, mapped := Locate(b)
-	return mapped && offset >= int64(len(a))
+	r := regionOf(b)
+	return r != nil && r.from <= address(a)
 }
 
 // tracksPages reports whether the file system drops exactly those clean pages that are unreferenced, when asked to.
@@ -108,29 +122,30 @@ func (o *osFile) Cached(offset, length int64) bool {
 	return err == nil && size > offset && have >= size-offset
 }
 
-func (o *osFile) MapAll(unmapped func()) (*Mapping, error) {
+func (o *osFile) Map(offset, length int64, unmapped func()) (*Mapping, error) {
 	var st unix.Stat_t
 	if !o.tracksPages() || unix.Fstat(int(o.f.Fd()), &st) != nil {
 		return nil, errors.ErrUnsupported
 	}
-	data, err := unix.Mmap(int(o.f.Fd()), 0, int(st.Size), unix.PROT_READ, unix.MAP_SHARED)
+	data, err := unix.Mmap(int(o.f.Fd()), offset, int(min(length, st.Size-offset)), unix.PROT_READ, unix.MAP_SHARED)
 	if err != nil {
 		return nil, err
 	}
+	_ = unix.Madvise(data, unix.MADV_RANDOM) // the kernel's readahead would fill the next chunk with small pages
 	populate := func(part []byte) error { return unix.Madvise(part, unix.MADV_POPULATE_READ) }
-	return register(data, data, FileID{st.Dev, st.Ino, st.Mtim.Nano()}, populate, unmapped), nil
+	return register(data, data, FileID{st.Dev, st.Ino, st.Mtim.Nano()}, offset, populate, unmapped), nil
 }
 
 // register returns a Mapping of data, which is a part of the result of Mmap, and makes it known to Locate.
-func register(raw, data []byte, file FileID, populate func([]byte) error, unmapped func()) *Mapping {
-	r := region{address(data), address(data) + uintptr(len(data)), file}
-	changeRegions(func(all []region) []region { return append(all, r) })
+func register(raw, data []byte, file FileID, base int64, populate func([]byte) error, unmapped func()) *Mapping {
+	r := region{address(data), address(data) + uintptr(len(data)), file, base}
+	changeRegions(func(all []region) []region { return slices.Insert(all, regionsBelow(all, r.from), r) })
 	unmap := sync.OnceFunc(func() {
 		changeRegions(func(all []region) []region { return slices.DeleteFunc(all, func(x region) bool { return x == r }) })
 		_ = unix.Munmap(raw) // it fails only for a wrong address
 		unmapped()
 	})
-	m := NewMapping(data, populate, unmap)
+	m := NewMapping(data, base, populate, unmap)
 	runtime.AddCleanup(m, func(unmap func()) { unmap() }, unmap) // a reply that nobody receives is never freed
 	return m
 }

@@ -8,6 +8,12 @@ import (
 // ChunkSize is the size of a huge page, which is the cheapest unit for the page cache to fill and to copy from.
 const ChunkSize = 2 << 20
 
+// Chunks widens a range of a file to whole chunks.
+func Chunks(offset, length int64) (from, size int64) {
+	from = offset & -ChunkSize
+	return from, (offset+length+ChunkSize-1)&-ChunkSize - from
+}
+
 // PageCache is implemented by files that are backed by a page cache. Other files never count as resident, so that a
 // simulation takes the paths of uncached reads. The functions of the same names describe the methods.
 type PageCache interface {
@@ -47,7 +53,7 @@ func Prefetch(f File, offset, length int64) {
 	}
 }
 
-// LoadChunk reads the chunk at a multiple of ChunkSize into the page cache, and may wait for it. The file must get no
+// LoadChunk reads the chunk at a multiple of ChunkSize into the page cache, and may wait for it. The chunk must get no
 // more direct writes: one that cannot invalidate the cached pages fails the next sync.
 func LoadChunk(f File, offset int64) {
 	if c, ok := supports[PageCache](f); ok {
@@ -60,8 +66,7 @@ func LoadChunk(f File, offset int64) {
 func readRange(f File, r Range) (int, error) {
 	n, err := f.ReadAt(r.Into, r.Offset)
 	if c, ok := f.(PageCache); ok && errors.Is(err, syscall.EIO) {
-		from, to := r.Offset&-ChunkSize, (r.Offset+int64(len(r.Into))+ChunkSize-1)&-ChunkSize
-		c.Evict(from, to-from)
+		c.Evict(Chunks(r.Offset, int64(len(r.Into))))
 		return f.ReadAt(r.Into, r.Offset)
 	}
 	return n, err

@@ -19,7 +19,7 @@ func NewSlab(size int, freed func()) (*Mapping, error) {
 	}
 	data := alignedPart(raw, hugePage)
 	adviseHugePages(data)
-	return register(raw, data, FileID{inode: slabs.Add(1)}, prefault, freed), nil
+	return register(raw, data, FileID{inode: slabs.Add(1)}, 0, prefault, freed), nil
 }
 
 // prefault takes the page faults in a system call. In Go code they would delay a garbage collection's pause, by

@@ -94,10 +94,13 @@ func resident(f *os.File, off, n int64) bool {
 }
 
 // loadChunk faults a mapping in, since willNeed fills the cache with single pages, at several times the CPU cost. The
-// mapping is never accessed, so an error cannot raise SIGBUS.
+// mapping is never accessed, so an error cannot raise SIGBUS. Without MADV_RANDOM, the next chunk would be read too.
 func loadChunk(f *os.File, off int64) {
 	if m, err := unix.Mmap(int(f.Fd()), off, ChunkSize, unix.PROT_READ, unix.MAP_SHARED); err == nil {
-		loaded := unix.Madvise(m, unix.MADV_HUGEPAGE) == nil && unix.Madvise(m, unix.MADV_POPULATE_READ) == nil
+		loaded := true
+		for _, advice := range [...]int{unix.MADV_HUGEPAGE, unix.MADV_RANDOM, unix.MADV_POPULATE_READ} {
+			loaded = loaded && unix.Madvise(m, advice) == nil
+		}
 		_ = unix.Munmap(m)
 		if loaded {
 			return

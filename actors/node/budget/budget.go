@@ -171,7 +171,7 @@ func (b Budget) RESTProxy() int64 { return min(b.Memory()/32, 256<<20) }
 // RemoteCache returns the most that the cache of tiered data may have.
 func (b Budget) RemoteCache() int64 { return b.Memory() / 16 }
 
-// Mapped returns the bytes of kept files (former WAL files that segments refer to) that may be mapped for consumers.
+// Mapped returns the bytes of files that may be mapped for consumers.
 // Their pages belong to the page cache, not to the heap, but they count as resident. Sockets may pin as much by sending
 // them without a copy.
 func (b Budget) Mapped() int64 { return b.Memory() / 16 }

@@ -1,15 +1,22 @@
 package memfs
 
-import "chronik/wal/vfs"
+import (
+	"io"
+
+	"chronik/wal/vfs"
+)
 
 var _ vfs.Mapper = (*memFile)(nil)
 
-// MapAll implements vfs.Mapper. The mapping shares the file's memory, so a later write also changes data that a
+// Map implements vfs.Mapper. The mapping shares the file's memory, so a later write also changes data that a
 // simulated socket has yet to send.
-
-func (f *memFile) MapAll(unmapped func()) (*vfs.Mapping, error) {
+func (f *memFile) Map(offset, length int64, unmapped func()) (*vfs.Mapping, error) {
+	size := int64(len(f.i.data))
+	if offset >= size {
+		return nil, io.EOF
+	}
 	f.i.mappings++
-	return vfs.NewMapping(f.i.data, func([]byte) error { return nil }, func() {
+	return vfs.NewMapping(f.i.data[offset:min(offset+length, size)], offset, func([]byte) error { return nil }, func() {
 		f.i.mappings--
 		unmapped()
 	}), nil
@@ -21,7 +28,7 @@ func (f *memFile) InUse() bool              { return f.i.mappings > 0 }
 // NewSlab is a vfs.SlabAllocator. What is freed is wiped, so that a later use shows.
 func NewSlab(size int, freed func()) (*vfs.Mapping, error) {
 	data := make([]byte, size)
-	return vfs.NewMapping(data, func([]byte) error { return nil }, func() {
+	return vfs.NewMapping(data, 0, func([]byte) error { return nil }, func() {
 		clear(data)
 		freed()
 	}), nil

@@ -115,7 +115,7 @@ func awaitUnmapped(t testing.TB, pid int) {
 	e2e.Eventually(t, time.Minute, "the node unmaps its files", func() error {
 		maps, err := os.ReadFile(fmt.Sprintf("/proc/%d/maps", pid))
 		for line := range strings.Lines(string(maps)) {
-			if wal.IsKept(strings.TrimSpace(line)) {
+			if name := strings.TrimSpace(line); wal.IsKept(name) || filepath.Ext(name) == ".log" {
 				return errors.New(line)
 			}
 		}

@@ -33,7 +33,7 @@ const benchTopic = "bench"
 // benchRows returns the experiments of `task bench`, in the order in which they run.
 func benchRows() []experiment {
 	return []experiment{
-		smallBatchRows(), clientsRow(), syncProducerRow(), openLoopRow(), consumeRow(), // these share a warm Kafka
+		smallBatchRows(), clientsRow(), syncProducerRow(), openLoopRow(), consumeRow(), oldReadRow(), // these share a warm Kafka
 		recentReadRow(), replayRow(), findTimeRow(), sparseReplayRow(), // and so do these
 		neighboursRow(), replicaMoveRow(), uploadRow(), manyReadersRow(), oneReaderRow(), backupRateRow(),
 		tablesRow(), cloudRow(), rebuildRow(), singleActorsRow(), writeAmplificationRow(), diskThroughputRow(), manyPartitionsRow(),
@@ -176,61 +176,6 @@ func smallBatchRows() experiment {
 		lines: []benchLine{
 			small.line(figureRate).againstKafka().atLeast(2),
 			medium.line(figureRate).againstKafka().atLeast(1.5)}}
-}
-
-func consumeRow() experiment {
-	turn := benchTurn{"consume", sideChronik, measureConsumers}
-	line := func(part, figure string) benchLine { return turn.line(part + ", " + figure).againstKafka() }
-	return experiment{name: "consume", turns: []benchTurn{turn, turn.on(sideKafka)},
-		method: "1.5 GB in 16 KB batches, followed by 0.5 GB in another topic. " +
-			"One connection per partition fetches 1 MiB at a time. " +
-			"Uncached: one pass after the broker's files were dropped from the page cache; for one partition, " +
-			"four such passes over different ones. Cached: 2 s of further passes.",
-		lines: []benchLine{
-			line("all partitions, cached", figureRate).atLeast(1), line("all partitions, cached", figureCPU).atMost(1),
-			line("all partitions, uncached", figureRate).atLeast(1), line("all partitions, uncached", figureCPU),
-			line("one partition, uncached", figureRate).atLeast(0.9), line("one partition, uncached", figureCPU)}}
-}
-
-func measureConsumers(r *turnRun) {
-	r.startWith(noFetchCache, noDefragmentation)
-	r.create(benchTopic, 16, nil)
-	r.create("newer", 16, nil)
-	r.fill(benchTopic, 16<<10, r.run.bytes(1.5))
-	r.fill("newer", 64<<10, 500e6) // displaces the topic from the broker's own memory
-	r.awaitIdle()
-	record := func(part string, rate, cpu float64) {
-		r.record(part+", "+figureRate, rate)
-		r.record(part+", "+figureCPU, cpu)
-	}
-	bytesRead := func() int64 { return e2e.ProcField(r.t, r.broker.pids[0], "io", `(?m)^read_bytes: (\d+)`) }
-	// Each pass is given by the flags that select its partitions.
-	measure := func(scope string, passes ...[]string) {
-		var mb, seconds, cpu, read float64
-		r.profile(scope+" uncached", 5, func() {
-			for _, pass := range passes {
-				awaitUnmapped(r.t, r.broker.pids[0])
-				dropCaches(r.t, r.broker.dirs)
-				before := bytesRead()
-				f := r.load("consume", benchTopic, append(pass, "--once")...)
-				size := float64(f.TotalBytes) / 1e6
-				mb = mb + size
-				seconds = seconds + size/f.MBPerSec
-				cpu = cpu + size*f.CPUPerGB
-				read += float64(bytesRead()-before) / 1e6
-			}
-		})
-		if read < mb/2 {
-			r.t.Fatalf("%s: only %.0f of %.0f MB came from the disk; the data was still cached", scope, read, mb)
-		}
-		record(scope+", uncached", mb/seconds, cpu/mb)
-		r.record(scope+", uncached, "+figureRead, read/mb)
-	}
-	only := func(partition string) []string { return []string{"--only-partition", partition} }
-	measure("one partition", only("1"), only("5"), only("9"), only("13"))
-	measure("all partitions", nil)
-	f := r.timed("consume", benchTopic, 2)
-	record("all partitions, cached", f.MBPerSec, f.CPUPerGB)
 }
 
 func clusterRow() experiment {

@@ -57,6 +57,36 @@ func TestReadCost(t *testing.T) {
 	t.Error("the batches were copied")
 }
 
+// TestReplayCost checks the same of an uncached replay from the segments' own files, which hold small batches at once.
+func TestReplayCost(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	t.Parallel()
+	requireMappings(t)
+	bench := e2e.BenchBinary(t)
+	n := e2e.StandaloneIn(t, filepath.Join(t.TempDir(), "data"), "--config", e2e.ConfigFile(t, noFetchCache))
+	n.Restart(t)
+	n.Damaged = true
+	_, err := e2e.RunBench(t, bench, "produce", n.Addr, nil, "--partitions", "1", "--batch", "4096", "--bytes", "100000000")
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.Kill() // a replay beside recent commits would spare the disk
+	n.Restart(t)
+	e2e.Led(t, []string{n.Addr}, "bench", 1)
+	if err := dropCleanPages(n.Dir); err != nil {
+		t.Fatal(err)
+	}
+	const read = `(?m)^rchar: (\d+)`
+	before := e2e.ProcField(t, n.Cmd.Process.Pid, "io", read)
+	consumed, err := e2e.RunBench(t, bench, "consume", n.Addr, nil, "--once")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if copied := e2e.ProcField(t, n.Cmd.Process.Pid, "io", read) - before; copied > consumed.TotalBytes/4 {
+		t.Errorf("%d of %d bytes were read into the node", copied, consumed.TotalBytes)
+	}
+}
+
 // cacheKeptFiles reads the kept files of a data directory into the page cache.
 func cacheKeptFiles(t *testing.T, dir string) {
 	err := filepath.WalkDir(dir, func(name string, _ fs.DirEntry, err error) error {

@@ -1,0 +1,106 @@
+//go:build e2e
+
+package bench
+
+import (
+	"fmt"
+
+	"chronik/cmd/internal/e2e"
+)
+
+const consumeMethod = "1.5 GB in 16 KB batches, followed by 0.5 GB in another topic. " +
+	"One connection per partition fetches 1 MiB at a time. " +
+	"Uncached: one pass after the broker's files were dropped from the page cache; for one partition, " +
+	"four such passes over different ones. Cached: 2 s of further passes."
+
+// The parts of measureConsumers.
+const (
+	allCached     = "all partitions, cached"
+	allUncached   = "all partitions, uncached"
+	againUncached = "all partitions again, uncached"
+	oneUncached   = "one partition, uncached"
+)
+
+func (turn benchTurn) consumeLine(part, figure string) benchLine {
+	return turn.line(part + ", " + figure).againstKafka()
+}
+
+// consumeRow reads batches where the log has written them.
+func consumeRow() experiment {
+	turn := benchTurn{"consume", sideChronik, func(r *turnRun) {
+		r.startWith(noFetchCache, noDefragmentation)
+		fillForConsumers(r, 64<<10)
+		measureConsumers(r)
+	}}
+	line := turn.consumeLine
+	return experiment{name: "consume", turns: []benchTurn{turn, turn.on(sideKafka)}, method: consumeMethod,
+		lines: []benchLine{
+			line(allCached, figureRate).atLeast(1), line(allCached, figureCPU).atMost(1),
+			line(allUncached, figureRate).atLeast(1), line(allUncached, figureCPU),
+			line(oneUncached, figureRate).atLeast(0.9), line(oneUncached, figureCPU)}}
+}
+
+// oldReadRow reads batches that were defragmented.
+func oldReadRow() experiment {
+	turn := benchTurn{"defragmented", sideChronik, func(r *turnRun) {
+		r.startWith(noFetchCache, fmt.Sprint("log.defragment.delay.ms=", replayDelay.Milliseconds()))
+		fillForConsumers(r, 16<<10)
+		if r.side == sideChronik {
+			r.awaitDefragmentation()
+		}
+		measureConsumers(r)
+	}}
+	line := turn.consumeLine
+	return experiment{name: "old-read", turns: []benchTurn{turn, turn.on(sideKafka)},
+		method: consumeMethod + " The node first idles until it has defragmented them. " +
+			"Again: a second uncached pass, right after the first.",
+		lines: []benchLine{
+			line(allCached, figureRate).atLeast(0.85), line(allCached, figureCPU).atMost(1.6),
+			line(allUncached, figureRate), line(allUncached, figureCPU),
+			line(againUncached, figureRate).atLeast(0.95), line(againUncached, figureCPU).atMost(1.5),
+			line(oneUncached, figureRate).atLeast(1), line(oneUncached, figureCPU).atMost(1.2)}}
+}
+
+func fillForConsumers(r *turnRun, newerBatch int) {
+	r.create(benchTopic, 16, nil)
+	r.create("newer", 16, nil)
+	r.fill(benchTopic, 16<<10, r.run.bytes(1.5))
+	r.fill("newer", newerBatch, 500e6) // displaces the topic from the broker's own memory
+	r.awaitIdle()
+}
+
+func measureConsumers(r *turnRun) {
+	record := func(part string, rate, cpu float64) {
+		r.record(part+", "+figureRate, rate)
+		r.record(part+", "+figureCPU, cpu)
+	}
+	bytesRead := func() int64 { return e2e.ProcField(r.t, r.broker.pids[0], "io", `(?m)^read_bytes: (\d+)`) }
+	// Each pass is given by the flags that select its partitions.
+	measure := func(scope string, passes ...[]string) {
+		var mb, seconds, cpu, read float64
+		r.profile(scope+" uncached", 5, func() {
+			for _, pass := range passes {
+				awaitUnmapped(r.t, r.broker.pids[0])
+				dropCaches(r.t, r.broker.dirs)
+				before := bytesRead()
+				f := r.load("consume", benchTopic, append(pass, "--once")...)
+				size := float64(f.TotalBytes) / 1e6
+				mb = mb + size
+				seconds = seconds + size/f.MBPerSec
+				cpu = cpu + size*f.CPUPerGB
+				read += float64(bytesRead()-before) / 1e6
+			}
+		})
+		if read < mb/2 {
+			r.t.Fatalf("%s: only %.0f of %.0f MB came from the disk; the data was still cached", scope, read, mb)
+		}
+		record(scope+", uncached", mb/seconds, cpu/mb)
+		r.record(scope+", uncached, "+figureRead, read/mb)
+	}
+	only := func(partition string) []string { return []string{"--only-partition", partition} }
+	measure("one partition", only("1"), only("5"), only("9"), only("13"))
+	measure("all partitions", nil)
+	measure("all partitions again", nil)
+	f := r.timed("consume", benchTopic, 2)
+	record(allCached, f.MBPerSec, f.CPUPerGB)
+}
