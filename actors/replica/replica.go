@@ -203,7 +203,6 @@ func (r *Replica) configure(overrides map[string]string) {
 
 // Receive implements actor.Actor.
 func (r *Replica) Receive(ctx actor.Context) {
-	r.warmCPUCache(ctx.Message())
 	oldest := r.oldestTransaction()
 	r.receive(ctx)
 	r.advanceFeatures(ctx)
