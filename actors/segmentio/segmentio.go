@@ -369,8 +369,7 @@ func (r *Reader) read(ctx actor.Context, m *message.ReadCold) {
 	}, &r.ahead)
 	r.ahead.Now, r.ahead.Window = r.node.Env.Clock.Monotonic(), min(r.node.Budget.Memory()/16, maxWindow)
 	r.ahead.Saturated = r.node.Background.Saturated(r.ahead.Now)
-	// Commits wait behind a chunk, which is brief only on a disk that allows replays the largest pieces.
-	if m.Paced && r.node.Background.Contended(r.ahead.Now) && r.node.Background.Piece(background.ColdRead) < background.MaxPiece {
+	if m.Paced && r.node.Background.Contended(r.ahead.Now) {
 		r.ahead.Window = 0
 	}
 	r.ahead.Mapped = 0

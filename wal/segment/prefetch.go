@@ -37,7 +37,7 @@ type Lookahead struct {
 	// Saturated turns read-ahead off, and keeps the disk's queue short.
 	Saturated bool
 
-	Missed   bool      // the read or Next needs the disk, or an earlier Next has loaded its batches
+	Missed   bool      // the read or Next needs the disk
 	Requests int       // to the disk, if Missed; 0 for one contiguous range
 	Next     *Prefetch // nil if there is nothing to read ahead
 
@@ -86,7 +86,7 @@ func (r *SegmentReader) prefetch(g wal.GroupID, s *openSegment, pos, size int64,
 	b, ok := s.log.(*placedBatches)
 	if !ok {
 		l.own, _ = s.log.(vfs.File)
-		r.prefetchOwn(s, pos, size, l, mark)
+		r.prefetchOwn(s, pos, size, l)
 		return
 	}
 	reads := int64(readsAhead)
@@ -103,7 +103,7 @@ func (r *SegmentReader) prefetch(g wal.GroupID, s *openSegment, pos, size int64,
 	mark.ahead = end
 	if len(own) == 0 {
 		l.own = b.own
-		r.prefetchOwn(s, pos, size, l, mark)
+		r.prefetchOwn(s, pos, size, l)
 		return
 	}
 	d := demand{at: r.catalog.inLog(&first), seen: l.Now}
@@ -133,13 +133,13 @@ func (r *SegmentReader) prefetch(g wal.GroupID, s *openSegment, pos, size int64,
 }
 
 // prefetchOwn is prefetch for a read from the segment's own file.
-func (r *SegmentReader) prefetchOwn(s *openSegment, pos, size int64, l *Lookahead, mark *bookmark) {
+func (r *SegmentReader) prefetchOwn(s *openSegment, pos, size int64, l *Lookahead) {
 	f := l.own
 	if f == nil {
 		return
 	}
 	l.cold = !vfs.Resident(f, pos, size)
-	l.Missed = l.cold || pos < mark.loaded
+	l.Missed = l.cold
 	if l.Saturated || l.Window == 0 {
 		return
 	}
@@ -162,7 +162,6 @@ func (r *SegmentReader) prefetchOwn(s *openSegment, pos, size int64, l *Lookahea
 	ahead := extent{from: pos + size, to: min(pos+size+distance, limit)}
 	if ahead.from < ahead.to && !vfs.Resident(f, ahead.to-1, 1) {
 		l.Missed, l.Next = true, &Prefetch{fs: r.fs, own: s.name, extents: []extent{ahead}}
-		mark.loaded = ahead.to
 	}
 }
 

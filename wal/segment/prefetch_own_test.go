@@ -51,14 +51,10 @@ func TestOwnFileIsReadAhead(t *testing.T) {
 		f := &chunkCache{has: map[int64]bool{}}
 		r := newReader(chunkCacheFS{file: f}, "", &catalog{})
 		s := &openSegment{log: f, name: "0.log", bytes: reads * read, sealed: c.sealed}
-		waits, unpaced := 0, 0
-		var mark bookmark
+		waits := 0
 		for pos := int64(0); pos < s.bytes; pos += read {
 			l := c.ahead
-			r.prefetch(1, s, pos, read, &l, &mark)
-			if !l.Missed {
-				unpaced++
-			}
+			r.prefetch(1, s, pos, read, &l, &bookmark{})
 			if l.cold {
 				waits++
 			}
@@ -69,9 +65,6 @@ func TestOwnFileIsReadAhead(t *testing.T) {
 			if c.evicted {
 				f.Evict(0, s.bytes)
 			}
-		}
-		if c.loads > 0 && unpaced > 0 {
-			t.Errorf("%s: %d reads of chunks that were read ahead would not be paced", c.name, unpaced)
 		}
 		if len(f.loads) != c.loads || waits != c.waits {
 			t.Errorf("%s: %d reads waited for the disk, and chunks %v were loaded", c.name, waits, f.loads)

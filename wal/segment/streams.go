@@ -35,7 +35,6 @@ type bookmark struct {
 	row, ref int64 // the index row and the reference of the next batch
 	rows     int64 // rows consumed by the last read
 	ahead    int64 // the first reference that was not read ahead
-	loaded   int64 // the position up to which the segment's own file was read ahead
 	hits     int64 // reads in a row that did not need the disk
 }
 

@@ -4,6 +4,7 @@ package bench
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -70,21 +71,21 @@ func TestReplayCost(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.Kill() // a replay beside recent commits would spare the disk
-	n.Restart(t)
-	e2e.Led(t, []string{n.Addr}, "bench", 1)
-	if err := dropCleanPages(n.Dir); err != nil {
-		t.Fatal(err)
-	}
-	const read = `(?m)^rchar: (\d+)`
-	before := e2e.ProcField(t, n.Cmd.Process.Pid, "io", read)
-	consumed, err := e2e.RunBench(t, bench, "consume", n.Addr, nil, "--once")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if copied := e2e.ProcField(t, n.Cmd.Process.Pid, "io", read) - before; copied > consumed.TotalBytes/4 {
-		t.Errorf("%d of %d bytes were read into the node", copied, consumed.TotalBytes)
-	}
+	pid := n.Cmd.Process.Pid
+	// Until the commits are a while ago, a replay spares the disk, and loads no chunks.
+	e2e.Eventually(t, time.Minute, "a replay without copies", func() error {
+		awaitUnmapped(t, pid)
+		if err := dropCleanPages(n.Dir); err != nil {
+			return err
+		}
+		const read = `(?m)^rchar: (\d+)`
+		before := e2e.ProcField(t, pid, "io", read)
+		consumed, err := e2e.RunBench(t, bench, "consume", n.Addr, nil, "--once")
+		if copied := e2e.ProcField(t, pid, "io", read) - before; err == nil && copied > consumed.TotalBytes/4 {
+			return fmt.Errorf("%d of %d bytes were read into the node", copied, consumed.TotalBytes)
+		}
+		return err
+	})
 }
 
 // cacheKeptFiles reads the kept files of a data directory into the page cache.
