@@ -167,7 +167,7 @@ var storageMutants = []mutant{
 	{"MAP", "a file is cut within a huge page", "wal/segment/leaving.go",
 		"(size - 1) & -leavingPiece", "size - leavingPiece", mappingTests},
 	{"MAP", "a chunk that still gets direct writes is read ahead", "wal/segment/prefetch.go",
-		"if !s.sealed {", "if s.bytes < 0 {", []string{"-count=1 -run ReadAhead ./wal/segment"}},
+		"if seg.Sealed {", "if seg.Bytes > 0 {", []string{"-count=1 -run ReadAhead ./wal/segment"}},
 	{"MAP", "a connection reads a mapped batch", "actors/api/fetch_cold.go",
 		"if p.summaries != nil {", "if last < 0 {", []string{"-count=1 -run Mapped ./actors/api"}},
 	{"MAP", "a mapped file is emptied although a backup links to it", "wal/segment/leaving.go",

@@ -41,7 +41,7 @@ type mappings struct {
 }
 
 // mappedFile names a kept file or a segment's own file. The name of the latter may be used again, so a mapping can be of an
-// earlier file. Its batches then do not verify, or are just as good.
+// earlier file. Its batches then do not verify, or equal the new file's.
 type mappedFile struct {
 	gen uint64
 	own string
@@ -168,12 +168,8 @@ func (c *catalog) mapFile(file mappedFile, f vfs.File, offset, length int64, l *
 // mappedPart returns a part of a file in a mapping that l holds, or nil. open may return nil.
 func (c *catalog) mappedPart(file mappedFile, open func() vfs.File, offset, length int64, l *Lookahead) []byte {
 	m := c.mappings.find(file, offset, length, l)
-	if m != nil {
-		part := m.Part(offset, length)
-		if part != nil && l.cold {
-			return m.Reload(offset, length)
-		}
-		if part != nil {
+	if m != nil && !l.cold { // otherwise pages may have been reclaimed, and a fault would block the Go scheduler's thread
+		if part := m.Part(offset, length); part != nil {
 			return part
 		}
 	}
@@ -234,7 +230,7 @@ func Summarize(batches [][]byte) ([]Summary, error) {
 func (c *catalog) mappedBatches(s *openSegment, rows []row, size int, l *Lookahead) (out [][]byte) {
 	switch b, placed := s.log.(*placedBatches); {
 	case l.Mapped == 0 || size < leastMapped*c.largeEntry:
-	case l.own != nil && c.mappings.expiring.Load():
+	case l.own != nil && c.mappings.expiring.Load() && rows[0].pos+int64(size) <= s.settled:
 		out = c.mapOwn(s.name, rows, int64(size), l)
 	case l.own == nil && placed && size >= len(rows)*c.largeEntry:
 		out = b.mapKept(rows, l)

@@ -170,6 +170,10 @@ func TestOwnFileIsMapped(t *testing.T) {
 	n.drainAll(t)
 	n.segs.collector.changed = true
 	n.wait(t, 10)
+	if _, release, err := n.readMapped(3, plenty); release != nil || err != nil {
+		t.Errorf("the end of an open segment was mapped: %v", err)
+	}
+	n.roll(t)
 	mapped := &n.segs.catalog.mappings.bytes
 	if _, release, err := n.readMapped(3, vfs.ChunkSize-1); release != nil || err != nil || mapped.Load() > 0 {
 		t.Errorf("a window was mapped beyond the limit: %v", err)

@@ -132,6 +132,15 @@ func (r *SegmentReader) prefetch(g wal.GroupID, s *openSegment, pos, size int64,
 	}
 }
 
+// settledBytes returns how much of a segment may be loaded in chunks, and mapped. The last chunk of an open one still gets
+// direct writes, which evict it.
+func settledBytes(seg *SegmentInfo) int64 {
+	if seg.Sealed {
+		return seg.Bytes
+	}
+	return seg.Bytes & -vfs.ChunkSize
+}
+
 // prefetchOwn is prefetch for a read from the segment's own file.
 func (r *SegmentReader) prefetchOwn(s *openSegment, pos, size int64, l *Lookahead) {
 	f := l.own
@@ -143,10 +152,6 @@ func (r *SegmentReader) prefetchOwn(s *openSegment, pos, size int64, l *Lookahea
 	if l.Saturated || l.Window == 0 {
 		return
 	}
-	limit := s.bytes
-	if !s.sealed {
-		limit &= -vfs.ChunkSize // the last chunk still gets direct writes
-	}
 	// The page cache is trusted to keep only as much ahead of the reader as it has kept behind it. So a lookup, a slow
 	// consumer, or one of thousands on a small node loads no chunks that would be evicted unread.
 	distance := min(readsAhead*size, maxAhead)
@@ -157,9 +162,9 @@ func (r *SegmentReader) prefetchOwn(s *openSegment, pos, size int64, l *Lookahea
 		return
 	}
 	if l.cold {
-		request(f, []extent{{from: pos, to: min(pos+size, limit)}}, true)
+		request(f, []extent{{from: pos, to: min(pos+size, s.settled)}}, true)
 	}
-	ahead := extent{from: pos + size, to: min(pos+size+distance, limit)}
+	ahead := extent{from: pos + size, to: min(pos+size+distance, s.settled)}
 	if ahead.from < ahead.to && !vfs.Resident(f, ahead.to-1, 1) {
 		l.Missed, l.Next = true, &Prefetch{fs: r.fs, own: s.name, extents: []extent{ahead}}
 	}

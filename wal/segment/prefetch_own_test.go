@@ -50,9 +50,10 @@ func TestOwnFileIsReadAhead(t *testing.T) {
 	} {
 		f := &chunkCache{has: map[int64]bool{}}
 		r := newReader(chunkCacheFS{file: f}, "", &catalog{})
-		s := &openSegment{log: f, name: "0.log", bytes: reads * read, sealed: c.sealed}
+		seg := SegmentInfo{Bytes: reads * read, Sealed: c.sealed}
+		s := &openSegment{log: f, name: "0.log", settled: settledBytes(&seg)}
 		waits := 0
-		for pos := int64(0); pos < s.bytes; pos += read {
+		for pos := int64(0); pos < seg.Bytes; pos += read {
 			l := c.ahead
 			r.prefetch(1, s, pos, read, &l, &bookmark{})
 			if l.cold {
@@ -63,7 +64,7 @@ func TestOwnFileIsReadAhead(t *testing.T) {
 				l.Next.Run()
 			}
 			if c.evicted {
-				f.Evict(0, s.bytes)
+				f.Evict(0, seg.Bytes)
 			}
 		}
 		if len(f.loads) != c.loads || waits != c.waits {

@@ -61,8 +61,7 @@ type openSegment struct {
 	log            Batches
 	idx            vfs.File // nil if all rows are pending
 	rows, filed    int64
-	bytes          int64
-	sealed         bool
+	settled        int64 // see settledBytes
 	pending        pendingRows
 	name, idxNamed string
 	near           window
@@ -113,7 +112,7 @@ func (r *SegmentReader) open(c *ColdRange) (s *openSegment, err error) {
 
 func (g groupFiles) open(seg *SegmentInfo) (s *openSegment, err error) {
 	s = &openSegment{rows: seg.Rows, filed: seg.filedRows(), pending: pendingRows{place: seg.place},
-		base: seg.Base, generation: seg.Generation, times: seg.times, bytes: seg.Bytes, sealed: seg.Sealed,
+		base: seg.Base, generation: seg.Generation, times: seg.times, settled: settledBytes(seg),
 		name: path.Join(g.dir, seg.File()), idxNamed: path.Join(g.dir, seg.IndexFile())}
 	if s.log, err = g.batches(seg, &s.pending); err != nil {
 		return nil, err

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"os"
 	"runtime/debug"
 	"sync/atomic"
 )
@@ -109,16 +108,6 @@ func (m *Mapping) Populate(offset, length int64) []byte {
 		}
 	}
 	return m.Part(offset, length)
-}
-
-// Reload is Part for pages that the system may have reclaimed since Populate. It waits for the disk in a system call,
-// whereas a page fault would keep the Go scheduler from running other goroutines.
-func (m *Mapping) Reload(offset, length int64) []byte {
-	part, from := m.Part(offset, length), offset-m.base
-	if part == nil || m.populate(m.data[from&-int64(os.Getpagesize()):from+length]) != nil {
-		return nil
-	}
-	return part
 }
 
 // Retain adds a reference. The caller must have one.

@@ -94,13 +94,15 @@ func resident(f *os.File, off, n int64) bool {
 }
 
 // loadChunk faults a mapping in, since willNeed fills the cache with single pages, at several times the CPU cost. The
-// mapping is never accessed, so an error cannot raise SIGBUS. Without MADV_RANDOM, the next chunk would be read too.
+// mapping is never accessed, so an error cannot raise SIGBUS.
 func loadChunk(f *os.File, off int64) {
 	if m, err := unix.Mmap(int(f.Fd()), off, ChunkSize, unix.PROT_READ, unix.MAP_SHARED); err == nil {
-		loaded := true
-		for _, advice := range [...]int{unix.MADV_HUGEPAGE, unix.MADV_RANDOM, unix.MADV_POPULATE_READ} {
-			loaded = loaded && unix.Madvise(m, advice) == nil
+		populate := func(advice int, pages []byte) bool {
+			return unix.Madvise(m, advice) == nil && unix.Madvise(pages, unix.MADV_POPULATE_READ) == nil
 		}
+		// From Linux 5.18, the first fault reads the whole chunk, and without MADV_RANDOM also the next. Before, it reads a page.
+		began := unix.Madvise(m, unix.MADV_HUGEPAGE) == nil && populate(unix.MADV_RANDOM, m[:1])
+		loaded := began && (resident(f, off, ChunkSize) || populate(unix.MADV_NORMAL, m))
 		_ = unix.Munmap(m)
 		if loaded {
 			return
