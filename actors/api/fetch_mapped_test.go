@@ -45,8 +45,10 @@ func TestFetchDoesNotReadMappedBatches(t *testing.T) {
 	req.SessionEpoch = 0
 	d.request(11, req)
 	answer(d, inSegment)
-	d.asked[0].then(&message.ColdRead{Batches: batches, Summaries: []segment.Summary{{End: 1, Records: 1}}})
-	if !slices.ContainsFunc(sent, vfs.IsMapped) {
-		t.Error("the batch was not handed to the socket")
+	err := vfs.Guard(func() {
+		d.asked[0].then(&message.ColdRead{Batches: batches, Summaries: []segment.Summary{{End: 1, Records: 1}}})
+	})
+	if err != nil || !slices.ContainsFunc(sent, vfs.IsMapped) {
+		t.Errorf("the batch was not handed to the socket unread: %v", err)
 	}
 }
