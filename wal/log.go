@@ -117,7 +117,6 @@ type Log struct {
 	holder   GroupID // held the oldest file at the last check
 	forced   uint64  // newest generation when a pinned file was last rewritten
 
-	purged     uint64 // newest generation of the last purge
 	purgeTries int
 	recycling  bool // the spare file that is being created is a drained one
 

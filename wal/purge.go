@@ -9,8 +9,11 @@ const purgeTries = 3
 // Purge makes the log remove the files that it has now.
 func (s *Sharing) Purge() { s.purge.Store(s.newest.Load()) }
 
-// Purging reports whether a purge is under way.
-func (s *Sharing) Purging() bool { return s.oldest.Load() <= s.purge.Load() }
+// Purging reports whether a purge is waiting or under way. While it waits, the ring may move past its files.
+func (s *Sharing) Purging() bool {
+	upTo := s.purge.Load()
+	return upTo != s.purged.Load() || s.oldest.Load() <= upTo
+}
 
 // advancePurge removes the free files that were used before, and rolls to a new head file once one is ready.
 func (l *Log) advancePurge() error {
@@ -18,12 +21,12 @@ func (l *Log) advancePurge() error {
 		l.purgeTries = 0
 		return nil
 	}
-	if upTo := l.sharing.purge.Load(); upTo != l.purged {
+	if upTo := l.sharing.purge.Load(); upTo != l.sharing.purged.Load() {
 		if l.low || l.recycling { // there might be no space for replacement files; see takeOffer
 			return nil
 		}
-		l.purged = l.Newest() // it may be a recycled file that was begun after the request
-		l.sharing.purge.CompareAndSwap(upTo, l.purged)
+		l.sharing.purged.Store(l.Newest()) // it may be a recycled file that was begun after the request
+		l.sharing.purge.CompareAndSwap(upTo, l.Newest())
 		var spare *file
 		if len(l.free) > 0 && l.tight() {
 			spare = l.free[0]
@@ -36,7 +39,7 @@ func (l *Log) advancePurge() error {
 		}
 	}
 	switch {
-	case l.Newest() <= l.purged && len(l.free) > 0:
+	case l.Newest() <= l.sharing.purged.Load() && len(l.free) > 0:
 		return l.nextFile(0)
 	case l.purgeTries > purgeTries || l.holds(l.holder, l.files[0].Gen):
 		l.purgeTries++
@@ -47,7 +50,7 @@ func (l *Log) advancePurge() error {
 }
 
 // purges reports whether a file must be removed when it is retired.
-func (l *Log) purges(f *file) bool { return f.Gen <= l.purged }
+func (l *Log) purges(f *file) bool { return f.Gen <= l.sharing.purged.Load() }
 
 // overdue reports whether the entries in a file must be rewritten because a purge has waited long enough.
 func (l *Log) overdue(f *file) bool { return l.purges(f) && l.purgeTries > purgeTries }

@@ -77,7 +77,8 @@ func (s *SpareFile) open() (vfs.File, error) {
 	return s.create(s.name, s.size)
 }
 
-// recycle turns the drained file into a free one. Only the part that was cut off when it was kept is left to Fill.
+// recycle turns the drained file into a free one. Only the part that was cut off when it was kept is left to Fill. The
+// old frames stay whole, or Salvage would find them corrupt.
 func (s *SpareFile) recycle() (vfs.File, error) {
 	f, err := s.fs.Open(s.drained)
 	if err != nil {
@@ -94,9 +95,9 @@ func (s *SpareFile) recycle() (vfs.File, error) {
 	if err == nil {
 		err = vfs.ReserveOnly(f, s.size) // it syncs the header, too
 	}
-	unfilled := s.size - written&^(fillUnit-1)
+	unfilled := max(s.size-(written+fillUnit-1)&^(fillUnit-1), 0)
 	if errors.Is(err, errors.ErrUnsupported) {
-		err = errors.Join(f.WriteV(zeroParts(unfilled), s.size-unfilled), f.Sync())
+		err = errors.Join(f.WriteV(zeroParts(s.size-written), written), f.Sync())
 		unfilled = 0
 	}
 	if err == nil {

@@ -3,6 +3,8 @@ package wal
 import (
 	"bytes"
 	"errors"
+	"math"
+	"math/rand/v2"
 	"slices"
 	"syscall"
 	"testing"
@@ -19,7 +21,7 @@ var oldRecords = bytes.Repeat([]byte("old "), (recycledSize-fillUnit)/4)
 
 func openForRecycling(t *testing.T, disk vfs.FS) *Log {
 	t.Helper()
-	l, _, err := Open(disk, "wal", Options{FileSize: recycledSize, FirstFile: fillUnit})
+	l, _, err := Open(disk, "wal", Options{FileSize: recycledSize, FirstFile: fillUnit, Salt: 7})
 	disktest.Must(t, err)
 	return l
 }
@@ -87,6 +89,106 @@ func TestPurgeReachesAFileThatIsBeingRecycled(t *testing.T) {
 				t.Errorf("offered late: %v: purging: %v, or %s has old records", offeredLate, l.sharing.Purging(), f.name)
 			}
 		}
+	}
+}
+
+func TestPurgeOutlastsItsFilesWhileOneIsRecycled(t *testing.T) {
+	disk := memfs.NewMem()
+	l := openForRecycling(t, disk)
+	offerOldRecords(t, l)
+	s := l.MakeSpare()
+	l.sharing.Purge()
+	disktest.Must(t, l.nextFile(0))
+	_, err := l.Reclaim()
+	disktest.Must(t, errors.Join(err, s.Make()))
+	l.KeepSpare(s)
+	_, err = l.Reclaim()
+	disktest.Must(t, err)
+	if _, err := disk.Stat(s.name); err == nil {
+		t.Error("the recycled file is still there")
+	}
+}
+
+func commitEntry(l *Log, index Index) error {
+	return l.Commit([]Write{{Group: 2, Entries: []Entry{{Index: index, Term: 1, Data: oldRecords[:fillUnit+fillUnit/2]}}}})
+}
+
+// withDrainedFile returns a log that was offered its file of generation 2, which had two entries.
+func withDrainedFile(t *testing.T) (*Log, *memfs.Mem) {
+	t.Helper()
+	disk := memfs.NewMem()
+	l := openForRecycling(t, disk)
+	disktest.Must(t, errors.Join(l.nextFile(0), commitEntry(l, 1), commitEntry(l, 2)))
+	kept := l.files[1].shared
+	kept.Claim()
+	disktest.Must(t, errors.Join(l.nextFile(0), l.Commit([]Write{{Group: 2, Release: &Position{Index: 2, Term: 1}}})))
+	disktest.Must(t, errors.Join(commitEntry(l, 3), commitEntry(l, 4), commitEntry(l, 5))) // a spare file becomes due
+	_, err := l.Reclaim()
+	disktest.Must(t, errors.Join(err, disk.Rename(kept.KeptName(), "drained")))
+	l.sharing.Offers.Add(DrainedFile{Gen: kept.Gen, Path: "drained"})
+	return l, disk
+}
+
+func fillSpare(l *Log) error {
+	s := l.MakeSpare()
+	err := s.Make()
+	for err == nil && s.Unfilled() {
+		err = s.Fill(fillUnit)
+	}
+	l.KeepSpare(s)
+	return err
+}
+
+// checkSalvaged fails if the drained file counts as a shared or corrupt one.
+func checkSalvaged(t *testing.T, disk vfs.FS) *Salvaged {
+	t.Helper()
+	s, err := Salvage(disk, "wal", Owner{})
+	disktest.Must(t, err)
+	disktest.Must(t, s.Scan(func(e *Found) {
+		if e.Unverified {
+			t.Errorf("entry %d is in a corrupt frame", e.Index)
+		}
+	}))
+	disktest.Must(t, s.Recreate(disk, "new", Options{FileSize: recycledSize, FirstFile: fillUnit}, nil, true))
+	_, err = disk.Stat((&SharedFile{Gen: 2, dir: "new"}).KeptName())
+	if err == nil || slices.ContainsFunc(s.Shared, func(f *SharedFile) bool { return f.Gen == 2 }) {
+		t.Error("the recycled file counts as the kept one")
+	}
+	return s
+}
+
+func TestRecycledFileIsNotSalvagedAsKept(t *testing.T) {
+	work := func(l *Log) error {
+		if err := fillSpare(l); err != nil {
+			return err
+		}
+		if err := l.nextFile(0); err != nil {
+			return err
+		}
+		return commitEntry(l, 6) // the old frames follow it
+	}
+	l, disk := withDrainedFile(t)
+	total := disktest.CrashAt(disk, math.MaxInt)
+	disktest.Must(t, work(l))
+	for k := range *total + 1 {
+		l, disk := withDrainedFile(t)
+		disktest.CrashAt(disk, k)
+		_ = work(l) // it ends with the power
+		disk = disk.Crash(rand.New(rand.NewPCG(uint64(k), 0)), 0.5)
+		_ = disk.Remove((&SharedFile{Gen: 2, dir: "wal"}).KeptName()) // an early crash brings it back, unchanged
+		if s := checkSalvaged(t, disk); s.Refusal != nil {
+			t.Errorf("power failure at operation %d: %v", k, s.Refusal)
+		}
+	}
+}
+
+func TestOldestFileWithoutHeaderIsNotTakenForRecycled(t *testing.T) {
+	l, disk := withDrainedFile(t)
+	disktest.Must(t, errors.Join(l.nextFile(0), fillSpare(l)))
+	disktest.Must(t, l.writeHeader(l.files[0], make([]byte, headerUsed)))
+	s := checkSalvaged(t, disk)
+	if s.Refusal == nil || len(s.Gaps) > 0 || s.Shared[0].Gen != l.files[0].Gen {
+		t.Errorf("refusal %v, gaps %v, first shared file %d", s.Refusal, s.Gaps, s.Shared[0].Gen)
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 type Salvaged struct {
 	Groups  map[GroupID]*StoredGroup
 	Dropped map[GroupID]bool
-	Shared  []*SharedFile
+	Shared  []*SharedFile // the files that segments may refer to
 	// Refusal is why Open would fail, or nil.
 	Refusal error
 	// Gaps describe the synced parts that cannot be read. Without any, nothing is lost.
@@ -89,6 +89,7 @@ func (s *Salvaged) findFiles(dir string, outdated []string) error {
 	}
 	slices.SortStableFunc(s.files, func(a, b *salvagedFile) int { return cmp.Compare(a.Gen, b.Gen) })
 	s.files = slices.CompactFunc(s.files, func(a, b *salvagedFile) bool { return a.Gen == b.Gen })
+	oldest, _ := s.ring()
 	for i, f := range s.files {
 		if i+1 < len(s.files) && s.files[i+1].PrevGen == f.Gen {
 			f.end = s.files[i+1].PrevEnd
@@ -96,7 +97,11 @@ func (s *Salvaged) findFiles(dir string, outdated []string) error {
 		if f.Gen == s.witness.end.Gen {
 			f.Synced = max(f.Synced, s.witness.end.Pos)
 		}
-		s.Shared = append(s.Shared, &SharedFile{Gen: f.Gen, dir: dir, name: f.name})
+		f.shared = &SharedFile{Gen: f.Gen, dir: dir, name: f.name}
+		// A free file may once have been kept, but the references to it now stand for the drained copies.
+		if free := f.Gen < oldest && !IsKept(f.name) && slices.Contains(headless, f); !free {
+			s.Shared = append(s.Shared, f.shared)
+		}
 	}
 	return nil
 }
@@ -175,13 +180,13 @@ type Found struct {
 
 // Scan visits the entries of all files, including released ones, in the order in which they were written.
 func (s *Salvaged) Scan(visit func(*Found)) error {
-	for i, f := range s.files {
+	for _, f := range s.files {
 		parts, err := f.parts(s.fs)
 		if err != nil {
 			return err
 		}
 		for _, p := range parts {
-			p.eachEntry(s.Shared[i], visit)
+			p.eachEntry(f.shared, visit)
 		}
 	}
 	return nil

@@ -16,6 +16,8 @@ type salvagedFile struct {
 	fileHeader
 	name string
 	end  int64 // according to the next header; 0: unknown
+
+	shared *SharedFile
 }
 
 func (f *salvagedFile) readHeader(fsys vfs.FS) error {

@@ -23,5 +23,9 @@ var readMutants = []mutant{
 		" && !s.mayHoldDeleted(f.Gen, s.purge.due)", "", recycleTests},
 	{"READ", "a purge begins beside a recycling", "wal/purge.go", " || l.recycling", "", recycleTests},
 	{"READ", "a file is recycled during a purge", "wal/recycle.go", "!l.sharing.Purging()", "true", recycleTests},
-	{"READ", "a restart leaves old records in a recycled file", "wal/segment/recycle.go", "recent && f", "recent && !recent && f", recycleTests},
+	{"READ", "a restart leaves old records in a recycled file", "wal/segment/recycle.go", "(recent || ", "(recent && !recent || ", recycleTests},
+	{"READ", "a second restart forgets a recycled file", "wal/segment/recycle.go", " || s.purge.tails.contain(f.Gen)", "", recycleTests},
+	{"READ", "a purge that waits for a recycling is forgotten", "wal/purge.go", "upTo != s.purged.Load() || ", "", recycleTests},
+	{"READ", "repair takes a recycled file for a kept one", "wal/salvage.go", "; !free {", "; !free || free {", recycleTests},
+	{"READ", "repair takes the oldest file for a recycled one", "wal/salvage.go", "f.Gen < oldest", "f.Gen <= oldest", recycleTests},
 }

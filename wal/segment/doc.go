@@ -80,7 +80,7 @@
 //     covers its rows, and dropped before a repair changes them.
 //
 //  18. A drained file goes back to the log only if it has no other name, reader or mapping. It is deleted instead when a
-//     purge covers it, and a start erases the tails of recycled files (recycle.go).
+//     purge covers it, and a start notes the tails of recycled files for the next purge (recycle.go).
 //
 // # Where to change what
 //

@@ -30,6 +30,8 @@ type node struct {
 	rng  *rand.Rand
 	now  time.Duration
 	tail map[wal.GroupID][]SegmentEntry // in the log, and not in segments
+
+	fills *int // if set, spare files are filled in pieces, which it counts
 }
 
 // promises are what a node has acknowledged. They outlive it.
@@ -128,8 +130,25 @@ func (n *node) write(id wal.GroupID, es ...SegmentEntry) error {
 	return n.reclaim()
 }
 
+func (n *node) ensureRoom() error {
+	if n.fills == nil {
+		return n.log.EnsureRoom()
+	}
+	s := n.log.MakeSpare()
+	if s == nil {
+		return nil
+	}
+	s.FillLater()
+	err := s.Make()
+	for ; err == nil && s.Unfilled(); *n.fills++ {
+		err = s.Fill(1)
+	}
+	n.log.KeepSpare(s)
+	return err
+}
+
 func (n *node) reclaim() error {
-	if err := n.log.EnsureRoom(); err != nil {
+	if err := n.ensureRoom(); err != nil {
 		return err
 	}
 	_, err := n.log.Reclaim()

@@ -46,10 +46,10 @@ func openSegmentsWith(fsys vfs.FS, dir string, log *wal.Sharing, reindex func(*S
 		err = s.cleanAll(reindex, copyOnly)
 	}
 	if err == nil {
-		err = s.endRecycling()
+		err = s.dropStale(stale)
 	}
 	if err == nil {
-		err = s.dropStale(stale)
+		err = s.endRecycling()
 	}
 	if err != nil {
 		return nil, err

@@ -25,7 +25,8 @@ const filesPerDelay, maxDelays = 4, 24 * 60
 const longestDelay = maxDelays * time.Minute
 
 // purgeTrailer is the size of what follows the ranges of a complete record. Earlier releases read it as an empty range.
-const purgeTrailer = 6
+// With tails it has their count, too.
+const purgeTrailer, purgeTrailerWithTails = 6, 8
 
 // purge remembers which of the log's files may have deleted records, until these are erased. That begins only after
 // a delay: often more is deleted soon.
@@ -33,6 +34,7 @@ type purge struct {
 	deletedGroups, removedSegments ranges        // still delayed: the files of deleted groups, and those of removed segments
 	due                            ranges        // files whose delay has ended
 	urgent                         ranges        // the due files of deleted groups
+	tails                          ranges        // files that may end in records of any age; they join every purge until they are erased
 	urgentTurn                     bool          // urgent and other files alternate, so that neither kind starves
 	groupsWaited, segmentsWaited   time.Duration // how long the oldest range in each of the two delayed sets has waited
 	seen, saved                    time.Duration // when those durations were last updated, and last written to the journal
@@ -101,6 +103,7 @@ func (p *purge) erased(gen uint64) {
 	p.urgentTurn = !p.urgent.contain(gen)
 	file := generations{gen, gen}
 	p.due, p.urgent = p.due.without(file), p.urgent.without(file)
+	p.tails = p.tails.without(file)
 }
 
 // writes returns the journal writes that replace the purge record with the current state.
@@ -110,10 +113,13 @@ func (p *purge) writes() []wal.Write {
 	if rest := p.due.except(p.urgent); len(rest) > 0 { // a restart continues their pass at once
 		slow, waited = slices.Concat(rest, slow), max(waited, longestDelay)
 	}
-	for _, g := range slices.Concat(p.urgent, p.deletedGroups, slow) {
+	for _, g := range slices.Concat(p.urgent, p.deletedGroups, slow, p.tails) {
 		record = le.AppendUint64(le.AppendUint64(record, g.first), g.last)
 	}
 	record = le.AppendUint32(le.AppendUint16(record, uint16(len(slow))), uint32(waited/time.Second))
+	if len(p.tails) > 0 {
+		record = le.AppendUint16(record, uint16(len(p.tails)))
+	}
 	return []wal.Write{{Group: purgeGroup, Drop: true}, recordWrite(purgeGroup, 1, record)}
 }
 
@@ -124,14 +130,18 @@ func (p *purge) restore(records []wal.Entry) {
 		for in.U8(); len(in.B) >= 16; {
 			all = append(all, generations{in.U64(), in.U64()})
 		}
-		p.recorded = len(in.B) == purgeTrailer
-		soon := len(all) - int(in.U16())
+		p.recorded = len(in.B) == purgeTrailer || len(in.B) == purgeTrailerWithTails
+		slow := int(in.U16())
 		p.segmentsWaited = time.Duration(in.U32()) * time.Second
+		firstTail := len(all) - int(in.U16())
 		for i, g := range all {
-			if i < soon {
+			switch {
+			case i < firstTail-slow:
 				p.deletedGroups = p.deletedGroups.with(g)
-			} else {
+			case i < firstTail:
 				p.removedSegments = p.removedSegments.with(g)
+			default:
+				p.tails = p.tails.with(g)
 			}
 		}
 	}
@@ -236,6 +246,7 @@ func (s *Segments) promoteDue(rs *ranges, waited *time.Duration, delay, now time
 	for _, g := range *rs {
 		begun = begun.with(g).withAll(s.filesWithLeftovers(g.last))
 	}
+	begun = begun.withAll(s.purge.tails)
 	s.purge.due = s.purge.due.withAll(begun)
 	*rs, *waited = nil, 0
 	s.collector.changed = true

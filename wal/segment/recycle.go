@@ -10,7 +10,8 @@ import (
 	"chronik/wal/vfs"
 )
 
-// drainedName is the directory of the files that are offered to the log. It stays, as a sign that the log has had some.
+// drainedName is the directory of the files that are offered to the log. Its existence tells a start that log files may
+// have been recycled.
 const drainedName = "drained"
 
 // maxOffers is two windows of defragmentation, since one may end before the log has used up the last.
@@ -81,17 +82,25 @@ func (s *Segments) limitOffers() error {
 }
 
 // endRecycling deletes the files that an earlier process had offered. Those that the log took may still end in records of
-// any age, where no purge of their generation would look. So it schedules the files whose tails that process has not cut off.
+// any age, where no purge of their generation would look. So it records the files whose tails were not cut off, for the
+// next purge.
 func (s *Segments) endRecycling() error {
 	dir := path.Join(s.dir, drainedName)
 	if _, err := s.fs.Stat(dir); s.log == nil || errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	oldest, _ := s.log.Ring()
+	var tails ranges
 	for _, f := range s.log.Found {
-		if recent := f.Gen+uint64(s.log.Options.MaxFiles) >= oldest; recent && f.HasLeftovers(s.fs) {
-			s.purge.deletedGroups = s.purge.deletedGroups.with(generations{f.Gen, f.Gen})
-			s.purge.recorded = false
+		recent := f.Gen+uint64(s.log.Options.MaxFiles) >= oldest
+		if (recent || s.purge.tails.contain(f.Gen)) && f.HasLeftovers(s.fs) {
+			tails = tails.with(generations{f.Gen, f.Gen})
+		}
+	}
+	if !slices.Equal(tails, s.purge.tails) {
+		s.purge.tails = tails
+		if err := s.savePurge(); err != nil {
+			return err
 		}
 	}
 	names, err := s.fs.List(dir)

@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"math"
 	"math/rand/v2"
+	"strings"
+	"syscall"
 	"testing"
 
 	"chronik/actors/actortest/suite"
@@ -52,6 +54,14 @@ func TestRecycledFilesLoseDeletedRecords(t *testing.T) {
 		defer delete(n.feeds, 3)
 		return n.restarted(t)
 	}
+	keepTail := func(n *node) *node {
+		for end := n.log.Newest() + 2; n.log.Newest() < end; {
+			disktest.Must(t, errors.Join(n.write(2, n.feeds[2].batch(10)), n.flush(2)))
+		}
+		n = restart(n)
+		n.fill(t, 14)
+		return n
+	}
 	for name, before := range map[string]func(*node) *node{
 		"offered":                  func(n *node) *node { return n },
 		"offered before a restart": restart,
@@ -59,13 +69,11 @@ func TestRecycledFilesLoseDeletedRecords(t *testing.T) {
 			n.fill(t, 1)
 			return n
 		},
-		"kept with its tail after a restart": func(n *node) *node {
-			for end := n.log.Newest() + 2; n.log.Newest() < end; {
-				disktest.Must(t, errors.Join(n.write(2, n.feeds[2].batch(10)), n.flush(2)))
-			}
-			n = restart(n)
-			n.fill(t, 14)
-			return n
+		"kept with its tail after a restart": keepTail,
+		"kept with its tail long ago": func(n *node) *node {
+			n = keepTail(n)
+			n.fill(t, uint64(n.log.Sharing().Options.MaxFiles))
+			return restart(restart(n))
 		},
 	} {
 		n, disk := withOfferedRecord(t)
@@ -76,6 +84,46 @@ func TestRecycledFilesLoseDeletedRecords(t *testing.T) {
 		if left := withRecord(t, disk); len(left) > 0 {
 			t.Errorf("%s: the record is still in %v", name, left)
 		}
+	}
+}
+
+// restartedAfterRecycling returns a node that has recycled a file before its start, and has deleted nothing.
+func restartedAfterRecycling(t *testing.T) (*node, *memfs.Mem) {
+	t.Helper()
+	n, disk := withOfferedRecord(t)
+	n.fill(t, 2)
+	n.feeds[3] = newFeed(3) // or the start would delete the group
+	defer delete(n.feeds, 3)
+	return n.restarted(t), disk
+}
+
+func TestStartAfterRecyclingPurgesNothing(t *testing.T) {
+	t.Parallel()
+	n, _ := restartedAfterRecycling(t)
+	head := n.log.Newest()
+	n.wait(t, 30)
+	if cost := n.segs.TakeCost(); n.log.Newest() != head || cost.Bytes > 0 {
+		t.Errorf("the log went from file %d to %d, and erasing cost %+v", head, n.log.Newest(), cost)
+	}
+}
+
+func TestFullJournalAfterRecyclingForgetsNoDeletion(t *testing.T) {
+	t.Parallel()
+	n, disk := restartedAfterRecycling(t)
+	disk.Before = func(op, name string) error {
+		if op == "create" && strings.Contains(name, journalName) {
+			return syscall.ENOSPC
+		}
+		return nil
+	}
+	for !n.segs.journal.Full() {
+		disktest.Must(t, n.segs.dropRecords([]wal.GroupID{1000}))
+	}
+	first := n.segs.groups[3].state.logged.first
+	disktest.Must(t, n.delete(3))
+	disk.Before = nil
+	if p := &n.restarted(t).segs.purge; !p.deletedGroups.contain(first) && !p.removedSegments.contain(first) {
+		t.Errorf("file %d is not scheduled: %+v", first, p)
 	}
 }
 
@@ -176,8 +224,11 @@ func TestOfferedFilesGiveTheirSpaceBack(t *testing.T) {
 
 func TestRecyclingSurvivesCrashes(t *testing.T) {
 	t.Parallel()
+	var offered, filled int
 	work := func(n *node) error {
 		err := errors.Join(n.collect(), n.recycle(n.segs.keptFiles()[:2]))
+		offered = n.log.Sharing().Offers.Len()
+		n.fills = &filled
 		for end := n.log.Newest() + 4; err == nil && n.log.Newest() < end; {
 			err = n.write(2, n.feeds[2].batch(80))
 			if err == nil {
@@ -189,8 +240,8 @@ func TestRecyclingSurvivesCrashes(t *testing.T) {
 	n, disk := interleaved(t, 3, 12)
 	total := disktest.CrashAt(disk, math.MaxInt)
 	disktest.Must(t, work(n))
-	if n.log.Sharing().Offers.Len() > 0 {
-		t.Fatal("the log has not taken the files")
+	if left := n.log.Sharing().Offers.Len(); offered != 2 || left > 0 || (filled == 0 && vfs.CanReserve) {
+		t.Fatalf("%d files were offered, %d are left, and %d pieces were filled", offered, left, filled)
 	}
 	for k := 0; k <= *total; k += suite.Size(t, 7, 1) {
 		n, disk := interleaved(t, 3, 12)

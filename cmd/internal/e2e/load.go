@@ -27,6 +27,8 @@ type Load struct {
 	Addrs   []string
 	Login   []kgo.Opt // of the consumers
 
+	RecordBytes atomic.Int64 // the size of further records, if they are to be large
+
 	untuned bool // its clients keep their default timing
 
 	Cancel  context.CancelFunc
@@ -203,7 +205,8 @@ func (l *Load) Produce(ctx context.Context, cl *kgo.Client, process int, every t
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		value, began := l.values.Add(1), l.History.Now()
-		cl.Produce(context.Background(), &kgo.Record{Value: Payload(value, 12)}, func(r *kgo.Record, err error) { l.sent(process, began, value, r, err) })
+		record := &kgo.Record{Value: Payload(value, int(l.RecordBytes.Load()))}
+		cl.Produce(context.Background(), record, func(r *kgo.Record, err error) { l.sent(process, began, value, r, err) })
 		select {
 		case <-ctx.Done():
 		case <-tick.C:

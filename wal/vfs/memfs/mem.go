@@ -441,7 +441,7 @@ func (f *memFile) Sync() error {
 
 func (f *memFile) Datasync() error { return f.Sync() }
 
-// Exclusive implements vfs.Leaser.
+// Exclusive implements vfs.ExclusiveChecker.
 func (f *memFile) Exclusive() bool { return f.i.opened == 1 }
 
 func (f *memFile) Close() error {

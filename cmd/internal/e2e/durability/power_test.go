@@ -26,7 +26,36 @@ func TestPowerCuts(t *testing.T) {
 	t.Parallel()
 	cycles, seed := suite.Count(t, 2, 10), suite.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 3))
-	c := e2e.NewCluster(t, 3)
+	c, disks := clusterOnDisks(t)
+	e2e.CreateTopic(t, c.Addrs(), "cuts", 6, 3, nil)
+	load := e2e.StartLoad(t, c.Addrs(), "cuts", 4, 250)
+	load.Observe(t, 6)
+	load.ComeAndGo(t)
+	load.AddBulk(t, 3)
+	worst, cut := time.Duration(0), 0
+	for i := range cycles {
+		victims := rng.Perm(3)[:3-i%3]
+		cut += len(victims)
+		load.AwaitMore(t, int64(200+rng.IntN(800)), 60*time.Second)
+		cutPower(t, c, disks, victims)
+		worst = max(worst, load.AwaitMore(t, 1, 60*time.Second))
+		for _, v := range victims {
+			c.Nodes[v].WaitLine(t, e2e.ReadyLine, 30*time.Second)
+		}
+	}
+	t.Logf("%d nodes lost their power in %d cuts; longest wait for the next acknowledgement: %v", cut, cycles, worst)
+	load.Verify(t)
+	c.AwaitInSync(t, "cuts") // what a node had and nobody else did is still in its log until its leader has told it
+	c.StopAll(t)
+	for p := range 6 {
+		c.SameOnDisk(t, fmt.Sprintf("cuts-%d", p))
+	}
+}
+
+// clusterOnDisks starts three nodes, each on a disk whose power can be cut.
+func clusterOnDisks(t *testing.T, flags ...string) (*e2e.Cluster, []*e2e.Disk) {
+	t.Helper()
+	c := e2e.NewCluster(t, 3, flags...)
 	disks := make([]*e2e.Disk, 3)
 	for i, n := range c.Nodes {
 		disks[i] = e2e.NewDisk(t, 3<<30)
@@ -39,38 +68,22 @@ func TestPowerCuts(t *testing.T) {
 	for _, n := range c.Nodes {
 		n.WaitLine(t, e2e.ReadyLine, 30*time.Second)
 	}
-	e2e.CreateTopic(t, c.Addrs(), "cuts", 6, 3, nil)
-	load := e2e.StartLoad(t, c.Addrs(), "cuts", 4, 250)
-	load.Observe(t, 6)
-	load.ComeAndGo(t)
-	load.AddBulk(t, 3)
-	worst, cut := time.Duration(0), 0
-	for i := range cycles {
-		victims := rng.Perm(3)[:3-i%3]
-		cut += len(victims)
-		load.AwaitMore(t, int64(200+rng.IntN(800)), 60*time.Second)
-		for _, v := range victims {
-			disks[v].Cut(t)
-		}
-		for _, v := range victims {
-			c.Nodes[v].Kill()
-			c.Nodes[v].WaitExit(t, 10*time.Second)
-		}
-		for _, v := range victims {
-			disks[v].Power(t)
-			c.Nodes[v].Launch(t)
-		}
-		worst = max(worst, load.AwaitMore(t, 1, 60*time.Second))
-		for _, v := range victims {
-			c.Nodes[v].WaitLine(t, e2e.ReadyLine, 30*time.Second)
-		}
+	return c, disks
+}
+
+// cutPower cuts the power of some nodes at once, and launches them again.
+func cutPower(t *testing.T, c *e2e.Cluster, disks []*e2e.Disk, victims []int) {
+	t.Helper()
+	for _, v := range victims {
+		disks[v].Cut(t)
 	}
-	t.Logf("%d nodes lost their power in %d cuts; longest wait for the next acknowledgement: %v", cut, cycles, worst)
-	load.Verify(t)
-	c.AwaitInSync(t, "cuts") // what a node had and nobody else did is still in its log until its leader has told it
-	c.StopAll(t)
-	for p := range 6 {
-		c.SameOnDisk(t, fmt.Sprintf("cuts-%d", p))
+	for _, v := range victims {
+		c.Nodes[v].Kill()
+		c.Nodes[v].WaitExit(t, 10*time.Second)
+	}
+	for _, v := range victims {
+		disks[v].Power(t)
+		c.Nodes[v].Launch(t)
 	}
 }
 
