@@ -64,12 +64,14 @@ func (f *fetchCall) answer() {
 	}
 	cold, buffers, shared, user := f.cold, f.free, f.Client.Shared, f.Client.user
 	f.Client.cold -= cold
+	shared.unsentFetches.Add(1)
 	f.Client.Shared.errors.count(resp)
 	f.ReplyParts(protocol.EncodeFetch(f.Header.CorrelationID, resp, func(t, p int) [][]byte { return batches[t][p] }), func() {
 		for _, free := range buffers {
 			free()
 		}
 		shared.coldBytes.Add(user, -cold)
+		shared.unsentFetches.Add(-1)
 	})
 }
 

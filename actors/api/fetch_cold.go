@@ -20,7 +20,7 @@ func (f *fetchCall) readCold() {
 	f.done = true
 	slices.SortStableFunc(f.parts, byRank)
 	f.reportRemoteErrors()
-	room, slow := f.Client.pacedRoom()
+	room, mapped := f.Client.pacedRoom(), f.Client.mayMap()
 	if room <= 0 && slices.ContainsFunc(f.parts, (*fetchPart).hasRecords) {
 		f.awaitMemory()
 		return
@@ -63,7 +63,7 @@ func (f *fetchCall) readCold() {
 	paced := len(cold) > 0 && f.Client.lag.gaining(f.Monotonic(), cold)
 	for _, p := range cold {
 		p.paced = paced || saturated
-		p.mapped = !slow
+		p.mapped = mapped
 		reader := f.Client.Node.SegmentReader
 		if p.remote == remoteReady {
 			reader = f.Client.Node.RemoteReader

@@ -2,8 +2,8 @@ package api
 
 import "time"
 
-// paceWindow is for how long a response should keep its consumer busy while response memory is contended.
-const paceWindow = 250 * time.Millisecond
+// paceWindow is for how long a response should keep its consumer busy while response memory is short.
+const paceWindow = time.Second
 
 // fetchPace measures how fast a consumer takes records, from one response to its next fetch. A large response gains a slow
 // consumer nothing, and holds memory, mappings and pinned pages for long.
@@ -22,14 +22,24 @@ func (p *fetchPace) asked(now time.Duration) {
 	}
 }
 
-// pacedRoom returns the part of fetchRoom that a client may take. Once responses hold an eighth of their memory, that is
-// what the client takes in paceWindow, but at least a sixty-fourth of the memory. slow is true if its pace is below that
-// minimum, or unknown.
-func (c *Client) pacedRoom() (room int, slow bool) {
+// pacedRoom returns the part of fetchRoom that a client may take. Once half of the fetches' memory is in use, that is what
+// the client takes in paceWindow, or an equal share of that half if it is larger. Without the share, a client with a fixed
+// delay per fetch would get less each time.
+func (c *Client) pacedRoom() int {
 	s := c.Shared
-	room, least := s.fetchRoom(c.user), float64(s.Budget.Responses()/64)
-	if s.coldBytes.Load() < s.Budget.Responses()/8 {
-		return room, false
+	room, half := s.fetchRoom(c.user), s.Budget.Responses()/8*3
+	switch {
+	case s.coldBytes.Load() < half:
+		return room
+	case c.pace.perWindow == 0:
+		return min(room, int(s.Budget.Responses()/64))
 	}
-	return int(min(float64(room), max(c.pace.perWindow, least))), c.pace.perWindow < least
+	share := half / (s.unsentFetches.Load() + 1)
+	return int(min(float64(room), max(c.pace.perWindow, float64(share))))
+}
+
+// mayMap reports whether a client's batches may be in mappings. While responses pile up, those are left to fast clients.
+func (c *Client) mayMap() bool {
+	s := c.Shared
+	return s.coldBytes.Load() < s.Budget.Responses()/8 || c.pace.perWindow >= float64(s.Budget.Responses()/16)
 }

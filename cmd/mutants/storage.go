@@ -169,7 +169,7 @@ var storageMutants = []mutant{
 	{"MAP", "a chunk that still gets direct writes is read ahead", "wal/segment/prefetch.go",
 		"if seg.Sealed {", "if seg.Bytes > 0 {", []string{"-count=1 -run ReadAhead ./wal/segment"}},
 	{"MAP", "slow consumers take all response memory", "actors/api/fetch_pace.go",
-		"max(c.pace.perWindow, least)", "max(c.pace.perWindow, 64*least)", []string{"-count=1 -run SlowConsumers ./actors/api"}},
+		"float64(share)", "float64(64*share)", []string{"-count=1 -run SlowConsumers ./actors/api"}},
 	{"MAP", "a connection reads a mapped batch", "actors/api/fetch_cold.go",
 		"if p.summaries != nil {", "if last < 0 {", []string{"-count=1 -run Mapped ./actors/api"}},
 	{"MAP", "a mapped file is emptied although a backup links to it", "wal/segment/leaving.go",

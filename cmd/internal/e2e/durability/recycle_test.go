@@ -33,9 +33,10 @@ func newlyRecycled(dir string) (files int) {
 }
 
 // TestRecyclingAcrossPowerCuts cuts the power of nodes just after one of them has recycled a drained file. CHRONIK_COUNT is
-// the number of cycles (1 or 3). It is not parallel, since defragmentation waits for a disk with time to spare.
+// the number of cycles (1 or 3). It needs the machine alone, since defragmentation waits for a disk with time to spare.
 func TestRecyclingAcrossPowerCuts(t *testing.T) {
 	suite.Require(t, suite.Extended)
+	suite.Alone(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux recycles files")
 	}
@@ -51,7 +52,7 @@ func TestRecyclingAcrossPowerCuts(t *testing.T) {
 		newlyRecycled(dir) // those of earlier cycles do not count
 		e2e.Eventually(t, 2*time.Minute, "a recycled file", func() error {
 			if newlyRecycled(dir) == 0 {
-				return fmt.Errorf("%s has none", dir)
+				return fmt.Errorf("%s has none; %d bytes are kept", dir, e2e.Metric(t, c.Nodes[victims[0]], "chronik_kept_bytes"))
 			}
 			return nil
 		})
