@@ -136,7 +136,7 @@ type Sharing struct {
 	enabled        atomic.Bool
 	oldest, newest atomic.Uint64
 	purge          atomic.Uint64 // the newest file generation to remove
-	purged         atomic.Uint64 // the same, once the log has begun
+	purged         atomic.Uint64 // the newest file generation of the last purge that the log has begun
 	leave          atomic.Int64
 }
 

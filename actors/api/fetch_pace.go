@@ -24,7 +24,7 @@ func (p *fetchPace) asked(now time.Duration) {
 
 // pacedRoom returns the part of fetchRoom that a client may take. Once half of the fetches' memory is in use, that is what
 // the client takes in paceWindow, or an equal share of that half if it is larger. Without the share, a client with a fixed
-// delay per fetch would get less each time.
+// delay per fetch would get less each time. A client of unknown pace gets a sixty-fourth of the responses' memory.
 func (c *Client) pacedRoom() int {
 	s := c.Shared
 	room, half := s.fetchRoom(c.user), s.Budget.Responses()/8*3
@@ -38,7 +38,7 @@ func (c *Client) pacedRoom() int {
 	return int(min(float64(room), max(c.pace.perWindow, float64(share))))
 }
 
-// mayMap reports whether a client's batches may be in mappings. While responses pile up, those are left to fast clients.
+// mayMap reports whether a client's batches may be in mappings. While responses pile up, only fast clients get mappings.
 func (c *Client) mayMap() bool {
 	s := c.Shared
 	return s.coldBytes.Load() < s.Budget.Responses()/8 || c.pace.perWindow >= float64(s.Budget.Responses()/16)

@@ -25,7 +25,7 @@ const filesPerDelay, maxDelays = 4, 24 * 60
 const longestDelay = maxDelays * time.Minute
 
 // purgeTrailer is the size of what follows the ranges of a complete record. Earlier releases read it as an empty range.
-// With tails it has their count, too.
+// purgeTrailerWithTails adds the number of ranges in purge.tails.
 const purgeTrailer, purgeTrailerWithTails = 6, 8
 
 // purge remembers which of the log's files may have deleted records, until these are erased. That begins only after
