@@ -2,7 +2,7 @@ package api
 
 import "time"
 
-// paceWindow is for how long a response should keep its consumer busy while response memory is short.
+// paceWindow is for how long a response should keep its consumer busy while responses pile up.
 const paceWindow = time.Second
 
 // fetchPace measures how fast a consumer takes records, from one response to its next fetch. A large response gains a slow
@@ -22,24 +22,26 @@ func (p *fetchPace) asked(now time.Duration) {
 	}
 }
 
-// pacedRoom returns the part of fetchRoom that a client may take. Once half of the fetches' memory is in use, that is what
-// the client takes in paceWindow, or an equal share of that half if it is larger. Without the share, a client with a fixed
+// responsesPileUp reports whether responses hold an eighth of their memory.
+func (s *Shared) responsesPileUp() bool { return s.coldBytes.Load() >= s.Budget.Responses()/8 }
+
+// pacedRoom returns the part of fetchRoom that a client may take. While responses pile up, that is what the client takes in
+// paceWindow, or an equal share of half the fetches' memory if that is larger. Without the share, a client with a fixed
 // delay per fetch would get less each time. A client of unknown pace gets a sixty-fourth of the responses' memory.
 func (c *Client) pacedRoom() int {
 	s := c.Shared
-	room, half := s.fetchRoom(c.user), s.Budget.Responses()/8*3
+	room := s.fetchRoom(c.user)
 	switch {
-	case s.coldBytes.Load() < half:
+	case !s.responsesPileUp():
 		return room
 	case c.pace.perWindow == 0:
 		return min(room, int(s.Budget.Responses()/64))
 	}
-	share := half / (s.unsentFetches.Load() + 1)
+	share := s.Budget.Responses() / 8 * 3 / (s.unsentFetches.Load() + 1)
 	return int(min(float64(room), max(c.pace.perWindow, float64(share))))
 }
 
 // mayMap reports whether a client's batches may be in mappings. While responses pile up, only fast clients get mappings.
 func (c *Client) mayMap() bool {
-	s := c.Shared
-	return s.coldBytes.Load() < s.Budget.Responses()/8 || c.pace.perWindow >= float64(s.Budget.Responses()/16)
+	return !c.Shared.responsesPileUp() || c.pace.perWindow >= float64(c.Shared.Budget.Responses()/16)
 }

@@ -21,7 +21,7 @@ func TestSlowConsumersGetSmallResponses(t *testing.T) {
 		mapped      bool
 	}{
 		{"a slow link, alone", 0, perMiB(5 * time.Second), 8 * mib, 8 * mib, true},
-		{"a slow link, with memory to spare", 12 * mib, perMiB(5 * time.Second), 8 * mib, 8 * mib, false},
+		{"a slow link, with half as much held", 12 * mib, perMiB(5 * time.Second), mib, 2 * mib, false},
 		{"a slow link", 24 * mib, perMiB(5 * time.Second), mib, 2 * mib, false},
 		{"a fast link", 24 * mib, perMiB(time.Millisecond), mib, 6 * mib, true},
 		{"a short delay per fetch", 24 * mib, fixed(500 * time.Millisecond), mib, 6 * mib, true},
