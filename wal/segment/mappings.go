@@ -237,7 +237,7 @@ func (c *catalog) mappedBatches(s *openSegment, rows []row, size int, l *Lookahe
 	}
 	verified := 0
 	_ = vfs.Guard(func() { // after a fault, some are not verified
-		for verified < len(out) && crc32.Checksum(out[verified], castagnoli) == rows[verified].crc {
+		for verified < len(out) && checksumMapped(out[verified]) == rows[verified].crc {
 			verified++
 		}
 	})
@@ -245,6 +245,15 @@ func (c *catalog) mappedBatches(s *openSegment, rows []row, size int, l *Lookahe
 		return nil
 	}
 	return out
+}
+
+// checksumMapped returns the checksum of a batch that is not in the CPU's caches. From 4,032 bytes on, hash/crc32 interleaves
+// three distant streams, which defeats the hardware prefetcher. Shorter pieces take a third less time.
+func checksumMapped(b []byte) (sum uint32) {
+	for piece := range slices.Chunk(b, 7*504) {
+		sum = crc32.Update(sum, castagnoli, piece)
+	}
+	return sum
 }
 
 // mapOwn returns the batches of rows in a mapping of the segment's own file, or nil.

@@ -4,7 +4,10 @@ package bench
 
 import (
 	"fmt"
+	"slices"
+	"time"
 
+	"chronik/actors/objectstore"
 	"chronik/cmd/internal/e2e"
 )
 
@@ -15,11 +18,13 @@ const consumeMethod = "1.5 GB in 16 KB batches, followed by 0.5 GB in another to
 
 // The parts of measureConsumers.
 const (
-	allCached     = "all partitions, cached"
-	allUncached   = "all partitions, uncached"
-	againUncached = "all partitions again, uncached"
-	oneUncached   = "one partition, uncached"
+	allCached   = "all partitions, cached"
+	allUncached = "all partitions, uncached"
+	oneUncached = "one partition, uncached"
 )
+
+// reportingDelay is longer than a Linux guest waits before it returns free pages to its host.
+const reportingDelay = 3 * time.Second
 
 func (turn benchTurn) consumeLine(part, figure string) benchLine {
 	return turn.line(part + ", " + figure).againstKafka()
@@ -30,7 +35,7 @@ func consumeRow() experiment {
 	turn := benchTurn{"consume", sideChronik, func(r *turnRun) {
 		r.startWith(noFetchCache, noDefragmentation)
 		fillForConsumers(r, 64<<10)
-		measureConsumers(r)
+		measureConsumers(r, func([]string) {})
 	}}
 	line := turn.consumeLine
 	return experiment{name: "consume", turns: []benchTurn{turn, turn.on(sideKafka)}, method: consumeMethod,
@@ -48,16 +53,20 @@ func oldReadRow() experiment {
 		if r.side == sideChronik {
 			r.awaitDefragmentation()
 		}
-		measureConsumers(r)
+		// A virtual machine pays for the first touch of memory that it has returned to its host. Kafka has just filled the page
+		// cache with its writes, and Chronik has not. After a rehearsal, both reuse memory, as a node with a full cache does.
+		measureConsumers(r, func(pass []string) {
+			r.load("consume", benchTopic, pass...)
+			objectstore.Goroutines{}.Sleep(r.t.Context(), reportingDelay)
+		})
 	}}
 	line := turn.consumeLine
 	return experiment{name: "old-read", turns: []benchTurn{turn, turn.on(sideKafka)},
 		method: consumeMethod + " The node first idles until it has defragmented them. " +
-			"Again: a second uncached pass, right after the first.",
+			"Each uncached pass is rehearsed 3 s earlier, so that the page cache reuses its memory.",
 		lines: []benchLine{
 			line(allCached, figureRate).atLeast(0.85), line(allCached, figureCPU).atMost(1.6),
-			line(allUncached, figureRate), line(allUncached, figureCPU),
-			line(againUncached, figureRate).atLeast(0.95), line(againUncached, figureCPU).atMost(1.5),
+			line(allUncached, figureRate).atLeast(0.95), line(allUncached, figureCPU).atMost(1.5),
 			line(oneUncached, figureRate).atLeast(1), line(oneUncached, figureCPU).atMost(1.2)}}
 }
 
@@ -69,7 +78,8 @@ func fillForConsumers(r *turnRun, newerBatch int) {
 	r.awaitIdle()
 }
 
-func measureConsumers(r *turnRun) {
+// measureConsumers calls prepare with the flags of each uncached pass, before it drops the caches.
+func measureConsumers(r *turnRun, prepare func(pass []string)) {
 	record := func(part string, rate, cpu float64) {
 		r.record(part+", "+figureRate, rate)
 		r.record(part+", "+figureCPU, cpu)
@@ -80,10 +90,12 @@ func measureConsumers(r *turnRun) {
 		var mb, seconds, cpu, read float64
 		r.profile(scope+" uncached", 5, func() {
 			for _, pass := range passes {
+				pass = slices.Concat(pass, []string{"--once"})
+				prepare(pass)
 				awaitUnmapped(r.t, r.broker.pids[0])
 				dropCaches(r.t, r.broker.dirs)
 				before := bytesRead()
-				f := r.load("consume", benchTopic, append(pass, "--once")...)
+				f := r.load("consume", benchTopic, pass...)
 				size := float64(f.TotalBytes) / 1e6
 				mb = mb + size
 				seconds = seconds + size/f.MBPerSec
@@ -100,7 +112,6 @@ func measureConsumers(r *turnRun) {
 	only := func(partition string) []string { return []string{"--only-partition", partition} }
 	measure("one partition", only("1"), only("5"), only("9"), only("13"))
 	measure("all partitions", nil)
-	measure("all partitions again", nil)
 	f := r.timed("consume", benchTopic, 2)
 	record(allCached, f.MBPerSec, f.CPUPerGB)
 }
