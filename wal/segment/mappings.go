@@ -250,7 +250,8 @@ func (c *catalog) mappedBatches(s *openSegment, rows []row, size int, l *Lookahe
 // checksumMapped returns the checksum of a batch that is not in the CPU's caches. From 4,032 bytes on, hash/crc32 interleaves
 // three distant streams, which defeats the hardware prefetcher. Shorter pieces take a third less time.
 func checksumMapped(b []byte) (sum uint32) {
-	for piece := range slices.Chunk(b, 7*504) {
+	const pieceSize = 7*504 + 8 // whole blocks of its loop for short input, after it has aligned the address
+	for piece := range slices.Chunk(b, pieceSize) {
 		sum = crc32.Update(sum, castagnoli, piece)
 	}
 	return sum

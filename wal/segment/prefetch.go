@@ -158,6 +158,9 @@ func (r *SegmentReader) prefetchOwn(s *openSegment, pos, size int64, l *Lookahea
 	for distance >= size && (distance > pos || !vfs.Resident(f, pos-distance, 1)) {
 		distance /= 2
 	}
+	if pos == 0 && size >= vfs.ChunkSize/4 { // nothing is behind it, and small pages would spoil the first chunk
+		distance = size
+	}
 	if distance < size || size < leastMapped*int64(r.catalog.largeEntry) {
 		return
 	}

@@ -42,9 +42,9 @@ func TestOwnFileIsReadAhead(t *testing.T) {
 		sealed, evicted bool
 		loads, waits    int
 	}{
-		{name: "a sealed segment", ahead: Lookahead{Window: plenty}, sealed: true, loads: 20, waits: 1},
-		{name: "a growing segment", ahead: Lookahead{Window: plenty}, loads: 19, waits: 2},
-		{name: "a page cache that keeps nothing", ahead: Lookahead{Window: plenty}, evicted: true, waits: reads},
+		{name: "a sealed segment", ahead: Lookahead{Window: plenty}, sealed: true, loads: 21, waits: 1},
+		{name: "a growing segment", ahead: Lookahead{Window: plenty}, loads: 20, waits: 2},
+		{name: "a page cache that keeps nothing", ahead: Lookahead{Window: plenty}, evicted: true, loads: 1, waits: reads},
 		{name: "beside producers", waits: 21},
 		{name: "a saturated disk", ahead: Lookahead{Window: plenty, Saturated: true}, waits: 21},
 	} {
