@@ -89,7 +89,6 @@ const manyPartitions = 32
 func fetch(c *Call) {
 	req := c.Request.(*kmsg.FetchRequest)
 	f := &fetchCall{Call: c, req: req, im: c.Image()}
-	c.Client.pace.asked(c.Monotonic())
 	f.undelayed = f.ignoresDelay()
 	f.limit = max(int(req.MaxBytes), 0)
 	if most := c.Config().FetchMaxBytes; most > 0 {

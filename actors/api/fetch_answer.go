@@ -57,21 +57,20 @@ func (f *fetchCall) answer() {
 		f.count(p)
 		sent += p.size
 	}
-	f.Client.pace.answered(sent, f.Monotonic())
 	f.endpoints(resp, leaders)
 	if f.session != nil {
 		f.endSession()
 	}
 	cold, buffers, shared, user := f.cold, f.free, f.Client.Shared, f.Client.user
 	f.Client.cold -= cold
-	shared.unsentFetches.Add(1)
+	pace, clock, answered := &f.Client.pace, f.Client.Node.Env.Clock, f.Monotonic()
 	f.Client.Shared.errors.count(resp)
 	f.ReplyParts(protocol.EncodeFetch(f.Header.CorrelationID, resp, func(t, p int) [][]byte { return batches[t][p] }), func() {
 		for _, free := range buffers {
 			free()
 		}
 		shared.coldBytes.Add(user, -cold)
-		shared.unsentFetches.Add(-1)
+		pace.written(sent, clock.Monotonic()-answered)
 	})
 }
 

@@ -1,47 +1,48 @@
 package api
 
-import "time"
+import (
+	"sync/atomic"
+	"time"
 
-// paceWindow is for how long a response should keep its consumer busy while responses pile up.
-const paceWindow = time.Second
+	"chronik/wal/vfs"
+)
 
-// fetchPace measures how fast a consumer takes records, from one response to its next fetch. A large response gains a slow
-// consumer nothing, and holds memory, mappings and pinned pages for long.
+const (
+	// paceWindow is how long a response may wait for its socket before the next one shrinks.
+	paceWindow = 250 * time.Millisecond
+	// minAllowance is the allowance of a new or very slow client, in bytes.
+	minAllowance = 100 << 10
+)
+
+// fetchPace measures how many bytes of records a client's socket takes within paceWindow. A larger response holds memory,
+// mappings and pinned pages for long.
 type fetchPace struct {
-	sent      int // bytes of records in the last response, until the next fetch
-	sentAt    time.Duration
-	perWindow float64 // bytes per paceWindow; 0 until it is known
+	measured atomic.Int64
 }
 
-func (p *fetchPace) answered(bytes int, now time.Duration) { p.sent, p.sentAt = bytes, now }
-
-func (p *fetchPace) asked(now time.Duration) {
-	if p.sent > 0 {
-		p.perWindow = float64(p.sent) * float64(paceWindow) / float64(max(now-p.sentAt, 1))
-		p.sent = 0
+// written records that a response has waited for its socket. It may be called on any goroutine, for one response at a time.
+func (p *fetchPace) written(size int, waited time.Duration) {
+	if waited > paceWindow {
+		p.measured.Store(int64(float64(size) * paceWindow.Seconds() / waited.Seconds()))
+		return
 	}
+	// The socket's buffer takes a small response at once, whatever the link's speed. So the allowance only doubles.
+	p.measured.Store(max(p.measured.Load(), 2*int64(size)))
 }
 
-// responsesPileUp reports whether responses hold an eighth of their memory.
-func (s *Shared) responsesPileUp() bool { return s.coldBytes.Load() >= s.Budget.Responses()/8 }
+func (p *fetchPace) allowance() int64 { return max(p.measured.Load(), minAllowance) }
 
-// pacedRoom returns the part of fetchRoom that a client may take. While responses pile up, that is what the client takes in
-// paceWindow, or an equal share of half the fetches' memory if that is larger. Without the share, a client with a fixed
-// delay per fetch would get less each time. A client of unknown pace gets a sixty-fourth of the responses' memory.
+// pacedRoom returns the part of fetchRoom that a client may take. Beyond its allowance, it gets only half of what is free
+// in the first 3/8 of the responses' memory. Slow clients thus share that part, and leave the rest to fast ones.
 func (c *Client) pacedRoom() int {
 	s := c.Shared
-	room := s.fetchRoom(c.user)
-	switch {
-	case !s.responsesPileUp():
-		return room
-	case c.pace.perWindow == 0:
-		return min(room, int(s.Budget.Responses()/64))
-	}
-	share := s.Budget.Responses() / 8 * 3 / (s.unsentFetches.Load() + 1)
-	return int(min(float64(room), max(c.pace.perWindow, float64(share))))
+	spare := s.Budget.Responses()/8*3 - s.coldBytes.Load()
+	return min(s.fetchRoom(c.user), int(max(c.pace.allowance(), spare/2)))
 }
 
-// mayMap reports whether a client's batches may be in mappings. While responses pile up, only fast clients get mappings.
+// mayMap reports whether a client's batches may be in mappings. Once responses hold an eighth of their memory, only fast
+// clients get mappings.
 func (c *Client) mayMap() bool {
-	return !c.Shared.responsesPileUp() || c.pace.perWindow >= float64(c.Shared.Budget.Responses()/16)
+	s := c.Shared
+	return s.coldBytes.Load() < s.Budget.Responses()/8 || c.pace.allowance() >= vfs.ChunkSize/2
 }

@@ -25,8 +25,6 @@ type Shared struct {
 	shareNumbers  atomic.Uint64 // number of the newest share session
 	sessionIDs    atomic.Int32  // id of the newest fetch session
 	coldBytes     budget.Pool   // of responses that are being built or sent; see response_memory.go
-	// unsentFetches counts the fetch responses that are not written to their sockets yet.
-	unsentFetches atomic.Int64
 	problems      problemTable
 	leaderGaps    leaderGaps
 

@@ -263,6 +263,7 @@ func (c *Connection) stopped() {
 		c.socket.Close()
 	}
 	c.abandon()
+	c.setStuck(0)
 	for _, f := range c.deferred {
 		free(f)
 	}

@@ -119,6 +119,19 @@ type slowReader struct {
 	watched   bool
 	responses int64         // number of responses sent
 	since     time.Duration // when that number last changed; monotonic
+	stuck     int64         // this connection's part of Shared.stuck
+}
+
+// setStuck records how many unsent bytes the connection has had for a whole check without sending a response.
+func (c *Connection) setStuck(n int64) {
+	c.shared.stuck.Add(n - c.reader.stuck)
+	c.reader.stuck = n
+}
+
+// starvedBySlowReaders reports whether memory for responses is scarce, and slow clients hold at least half of it. A
+// shortage that fast consumers cause passes by itself.
+func (s *Shared) starvedBySlowReaders() bool {
+	return s.ResponsesScarce() && s.stuck.Load() >= s.Budget.Responses()/2
 }
 
 // checkReader closes the connection if its client does not read, and other clients need the memory.
@@ -126,18 +139,22 @@ func (c *Connection) checkReader() {
 	r, waiting := &c.reader, c.unsent.bytes.Load()
 	if waiting == 0 {
 		r.watched = false
+		c.setStuck(0)
 		return
 	}
 	if n := c.unsent.responses.Load(); n != r.responses {
 		r.responses, r.since = n, c.monotonic()
+		c.setStuck(0)
+	} else {
+		c.setStuck(waiting)
 	}
 	late := c.monotonic()-r.since >= slowReaderGrace+time.Duration(waiting/slowReaderRate)*time.Second
 	socket, ok := c.socket.(env.SecureSocket)
-	if !ok || !late || !c.shared.ResponsesScarce() {
+	if !ok || !late || !c.shared.starvedBySlowReaders() {
 		c.schedule(time.Second, c.checkReader)
 		return
 	}
 	c.shared.evicted.Inc()
-	c.complain("connection closed", "the client is not reading its responses, and others need the memory")
+	c.complain("connection closed", "the client reads its responses too slowly, and others need the memory")
 	socket.Abort()
 }

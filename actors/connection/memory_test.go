@@ -4,11 +4,14 @@ import (
 	"encoding/binary"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors"
+	"chronik/actors/actortest/stage"
 	"chronik/actors/api"
+	"chronik/actors/env"
 	"chronik/actors/node/budget"
 	"chronik/protocol"
 	"chronik/protocol/batch"
@@ -71,6 +74,69 @@ func TestUnacknowledgedProducesWaitForTheLog(t *testing.T) {
 					t.Errorf("version %d, acks=%d: admitted %v", version, acks, ok)
 				}
 			}
+		}
+	}
+}
+
+// abortable is a socket that records whether it was aborted.
+type abortable struct {
+	env.SecureSocket
+	aborted bool
+}
+
+func (a *abortable) Abort()             { a.aborted = true }
+func (a *abortable) RemoteAddr() string { return "there:1" }
+
+func TestSlowReadersYieldOnlyMemoryThatTheyHold(t *testing.T) {
+	const mib = 1 << 20 // responses have 64
+	for _, x := range []struct {
+		name                  string
+		slow, fast, evictions int64 // connections with 1 MiB each
+	}{
+		{"slow readers within their share, beside fast ones", 24, 20, 0},
+		{"slow readers, with memory to spare", 36, 0, 0},
+		{"slow readers, beside fast ones", 36, 8, 4},
+		{"only slow readers", 48, 0, 8},
+	} {
+		s := stage.New(t, 1)
+		s.Node.Runtime = &actors.Runtime{System: s.ActorSystem()}
+		s.Node.Budget = budget.Budget{Bytes: 1 << 30}
+		shared := NewShared(s.Node)
+		var all []*Connection
+		var slots []*slot
+		for range x.slow + x.fast {
+			c := &Connection{node: s.Node, socket: &abortable{}, shared: shared, unsent: &unsent{}, self: s.Self()}
+			c.client = api.NewClient(s.Node, shared.Shared, "one:9092", "there:1")
+			c.unsent.bytes.Store(mib)
+			response := &slot{size: mib}
+			c.holdResponse(response)
+			all, slots = append(all, c), append(slots, response)
+		}
+		for range 10 {
+			s.Passed += time.Second
+			for i, c := range all {
+				if int64(i) >= x.slow {
+					c.unsent.responses.Add(1)
+				}
+				socket := c.socket.(*abortable)
+				if socket.aborted {
+					continue
+				}
+				c.checkReader()
+				if socket.aborted {
+					slots[i].sent()
+				}
+			}
+		}
+		if got := int64(shared.evicted.Get()); got != x.evictions {
+			t.Errorf("%s: %d connections were closed, want %d", x.name, got, x.evictions)
+		}
+		for _, c := range all {
+			c.unsent.bytes.Store(0)
+			c.checkReader()
+		}
+		if left := shared.stuck.Load(); left != 0 {
+			t.Errorf("%s: %d bytes count as stuck after all were sent", x.name, left)
 		}
 	}
 }
