@@ -26,7 +26,7 @@ func TestPowerCuts(t *testing.T) {
 	t.Parallel()
 	cycles, seed := suite.Count(t, 2, 10), suite.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 3))
-	c, disks := clusterOnDisks(t)
+	c, disks := clusterOnDisks(t, 3<<30)
 	e2e.CreateTopic(t, c.Addrs(), "cuts", 6, 3, nil)
 	load := e2e.StartLoad(t, c.Addrs(), "cuts", 4, 250)
 	load.Observe(t, 6)
@@ -53,12 +53,12 @@ func TestPowerCuts(t *testing.T) {
 }
 
 // clusterOnDisks starts three nodes, each on a disk whose power can be cut.
-func clusterOnDisks(t *testing.T, flags ...string) (*e2e.Cluster, []*e2e.Disk) {
+func clusterOnDisks(t *testing.T, size int64, flags ...string) (*e2e.Cluster, []*e2e.Disk) {
 	t.Helper()
 	c := e2e.NewCluster(t, 3, flags...)
 	disks := make([]*e2e.Disk, 3)
 	for i, n := range c.Nodes {
-		disks[i] = e2e.NewDisk(t, 3<<30)
+		disks[i] = e2e.NewDisk(t, size)
 		dir := filepath.Join(disks[i].Dir, "node")
 		n.Args[indexOf(t, n.Args, n.Dir)], n.Dir = dir, dir
 	}

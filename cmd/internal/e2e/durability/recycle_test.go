@@ -42,11 +42,13 @@ func TestRecyclingAcrossPowerCuts(t *testing.T) {
 	}
 	const partitions = 6
 	rng := rand.New(rand.NewPCG(suite.Seed(t), 4))
-	c, disks := clusterOnDisks(t, "--config", e2e.ConfigFile(t, "node.memory.bytes=134217728", "log.defragment.delay.ms=200"))
+	cycles := suite.Count(t, 1, 3)
+	size := 3<<30 + int64(cycles)<<29 // defragmentation stops when less than 2 GiB are free
+	c, disks := clusterOnDisks(t, size, "--config", e2e.ConfigFile(t, "node.memory.bytes=134217728", "log.defragment.delay.ms=200"))
 	e2e.CreateTopic(t, c.Addrs(), "cuts", partitions, 3, nil)
 	load := e2e.StartLoad(t, c.Addrs(), "cuts", 1, 400, kgo.ProducerBatchCompression(kgo.NoCompression()))
 	load.RecordBytes.Store(12 << 10)
-	for i := range suite.Count(t, 1, 3) {
+	for i := range cycles {
 		victims := rng.Perm(3)[:3-i%3]
 		dir := c.Nodes[victims[0]].Dir
 		newlyRecycled(dir) // those of earlier cycles do not count
