@@ -54,7 +54,7 @@ func TestRecyclingAcrossPowerCuts(t *testing.T) {
 		newlyRecycled(dir) // those of earlier cycles do not count
 		e2e.Eventually(t, 2*time.Minute, "a recycled file", func() error {
 			if newlyRecycled(dir) == 0 {
-				return fmt.Errorf("%s has none; %d bytes are kept", dir, e2e.Metric(t, c.Nodes[victims[0]], "chronik_kept_bytes"))
+				return fmt.Errorf("%s has none", dir)
 			}
 			return nil
 		})
