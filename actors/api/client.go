@@ -62,6 +62,7 @@ type Client struct {
 	sentAway map[wal.GroupID]kafka.Offset
 	lag      lagTrend
 	pace     fetchPace
+	unsent   atomic.Int64   // see UnsentFetchMemory
 	fetching *fetchActivity // nil until the first fetch
 	begun    bool           // it has sent a request other than those of SASL
 	// referable is set if the client can be sent to other brokers, until it gets usable metadata; see referral.go.

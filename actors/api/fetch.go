@@ -49,7 +49,7 @@ type found struct {
 	code      kerror.Code
 	reply     *message.FetchReply // the latest
 	batches   [][]byte
-	summaries []segment.Summary // of batches that may be mapped, and must not be read; otherwise nil
+	summaries []segment.Summary // one per batch if the batches may be mapped, and so must not be read; otherwise nil
 	aborted   []message.AbortedTransaction
 	size      int
 	full      bool         // there is more to read, but the next batch does not fit
@@ -77,6 +77,7 @@ type fetchCall struct {
 	done      bool
 	downloads bool     // the deadline is that of remote.fetch.max.wait.ms
 	cold      int64    // bytes charged to Shared.coldBytes
+	planned   int      // bytes of records, if each read from segments returns all that it may
 	free      []func() // for the buffers of what was read from segments, once the response is sent
 	cancel    func()
 	starved   time.Duration // how long it has waited for memory

@@ -61,16 +61,18 @@ func (f *fetchCall) answer() {
 	if f.session != nil {
 		f.endSession()
 	}
-	cold, buffers, shared, user := f.cold, f.free, f.Client.Shared, f.Client.user
+	cold, buffers, user := f.cold, f.free, f.Client.user
 	f.Client.cold -= cold
-	pace, clock, answered := &f.Client.pace, f.Client.Node.Env.Clock, f.Monotonic()
+	client, planned, answered := f.Client, f.planned, f.Monotonic()
+	client.unsent.Add(cold)
 	f.Client.Shared.errors.count(resp)
 	f.ReplyParts(protocol.EncodeFetch(f.Header.CorrelationID, resp, func(t, p int) [][]byte { return batches[t][p] }), func() {
 		for _, free := range buffers {
 			free()
 		}
-		shared.coldBytes.Add(user, -cold)
-		pace.written(sent, clock.Monotonic()-answered)
+		client.Shared.coldBytes.Add(user, -cold)
+		client.unsent.Add(-cold)
+		client.pace.written(sent, planned, client.Node.Env.Clock.Monotonic()-answered)
 	})
 }
 

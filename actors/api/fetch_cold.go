@@ -54,6 +54,7 @@ func (f *fetchCall) readCold() {
 			total, hot = total+p.size, hot+p.size
 		}
 	}
+	f.planned = total
 	f.giveBack(-int64(hot))
 	then := f.answer
 	if len(cold) > 0 {

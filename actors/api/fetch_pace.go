@@ -14,20 +14,21 @@ const (
 	minAllowance = 100 << 10
 )
 
-// fetchPace measures how many bytes of records a client's socket takes within paceWindow. A larger response holds memory,
-// mappings and pinned pages for long.
+// fetchPace measures how many bytes of records a client's socket takes within paceWindow. A larger response would hold memory,
+// mappings and pinned pages for too long.
 type fetchPace struct {
 	measured atomic.Int64
 }
 
-// written records that a response has waited for its socket. It may be called on any goroutine, for one response at a time.
-func (p *fetchPace) written(size int, waited time.Duration) {
+// written updates the allowance from a response's size and the time that it waited for the socket. planned is the most
+// that its reads could have returned. It may be called on any goroutine, for one response at a time.
+func (p *fetchPace) written(size, planned int, waited time.Duration) {
 	if waited > paceWindow {
 		p.measured.Store(int64(float64(size) * paceWindow.Seconds() / waited.Seconds()))
 		return
 	}
 	// The socket's buffer takes a small response at once, whatever the link's speed. So the allowance only doubles.
-	p.measured.Store(max(p.measured.Load(), 2*int64(size)))
+	p.measured.Store(max(p.measured.Load(), 2*int64(max(size, planned))))
 }
 
 func (p *fetchPace) allowance() int64 { return max(p.measured.Load(), minAllowance) }

@@ -7,6 +7,43 @@ import (
 	"chronik/actors/message"
 )
 
+// A consumer whose partitions each lag a little sends no large response, but must still get to read them together.
+func TestShortReadsRaiseTheAllowance(t *testing.T) {
+	d := newDesk(t)
+	s := d.client.Shared
+	s.Budget.Bytes = 1 << 30
+	s.HoldResponse("", s.Budget.Responses()/8*3)
+	reads := 0
+	for range 6 {
+		d.request(11, fetchOfBoth())
+		answer(d, inSegment)
+		answer(d, inSegment)
+		reads = len(d.asked)
+		for range reads {
+			answer(d, func(_ *message.ReadCold, to message.Answered) any {
+				return &message.ColdRead{Answered: to, Batches: [][]byte{stored(0, 1000)}}
+			})
+		}
+	}
+	if reads != 2 {
+		t.Errorf("the last fetch read %d partitions of 2", reads)
+	}
+}
+
+func TestUnsentFetchMemoryCountsBuffers(t *testing.T) {
+	d := newDesk(t)
+	var unsent int64
+	d.socket = func([][]byte) { unsent = d.client.UnsentFetchMemory() }
+	d.request(11, fetchOf(1, 1<<20))
+	answer(d, inSegment)
+	answer(d, func(_ *message.ReadCold, to message.Answered) any {
+		return &message.ColdRead{Answered: to, Batches: [][]byte{stored(0, 600_000)}, Held: 1 << 20}
+	})
+	if after := d.client.UnsentFetchMemory(); unsent != 1<<20 || after != 0 {
+		t.Errorf("%d bytes before the response was sent, and %d after", unsent, after)
+	}
+}
+
 func TestSlowConsumersGetSmallResponses(t *testing.T) {
 	const kib, mib = 1 << 10, 1 << 20
 	// The socket's buffer takes 128 KiB at once.

@@ -53,6 +53,10 @@ func (s *Shared) ProduceMustWait(user string) bool {
 	return s.recompressed.Load() > 0 && s.recompressed.Room(user, s.Budget.Requests()/2) <= 0
 }
 
+// UnsentFetchMemory returns the memory of the client's fetch responses that wait for its socket. Their buffers can be twice
+// as large as their records.
+func (c *Client) UnsentFetchMemory() int64 { return c.unsent.Load() }
+
 // charge adds n bytes, which may be negative, to the memory of the response being built. Closing the client releases them.
 func (c *Client) charge(n int64) {
 	c.Shared.coldBytes.Add(c.user, n)

@@ -263,7 +263,6 @@ func (c *Connection) stopped() {
 		c.socket.Close()
 	}
 	c.abandon()
-	c.setStuck(0)
 	for _, f := range c.deferred {
 		free(f)
 	}

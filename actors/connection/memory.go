@@ -23,8 +23,8 @@ const (
 	uncountedRequest  = 32 << 10
 	uncountedResponse = 16 << 10
 
-	// While memory for responses is scarce, a client must read a pending response within slowReaderGrace, plus one second
-	// for every slowReaderRate pending bytes.
+	// While slow readers make memory for responses scarce, a client must read a pending response within slowReaderGrace,
+	// plus one second for every slowReaderRate pending bytes.
 	slowReaderGrace = 5 * time.Second
 	slowReaderRate  = 1 << 20
 )
@@ -122,7 +122,7 @@ type slowReader struct {
 	stuck     int64         // this connection's part of Shared.stuck
 }
 
-// setStuck records how many unsent bytes the connection has had for a whole check without sending a response.
+// setStuck sets this connection's part of Shared.stuck.
 func (c *Connection) setStuck(n int64) {
 	c.shared.stuck.Add(n - c.reader.stuck)
 	c.reader.stuck = n
@@ -146,7 +146,7 @@ func (c *Connection) checkReader() {
 		r.responses, r.since = n, c.monotonic()
 		c.setStuck(0)
 	} else {
-		c.setStuck(waiting)
+		c.setStuck(max(waiting, c.client.UnsentFetchMemory()))
 	}
 	late := c.monotonic()-r.since >= slowReaderGrace+time.Duration(waiting/slowReaderRate)*time.Second
 	socket, ok := c.socket.(env.SecureSocket)

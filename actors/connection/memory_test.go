@@ -132,11 +132,10 @@ func TestSlowReadersYieldOnlyMemoryThatTheyHold(t *testing.T) {
 			t.Errorf("%s: %d connections were closed, want %d", x.name, got, x.evictions)
 		}
 		for _, c := range all {
-			c.unsent.bytes.Store(0)
-			c.checkReader()
+			c.abandon()
 		}
 		if left := shared.stuck.Load(); left != 0 {
-			t.Errorf("%s: %d bytes count as stuck after all were sent", x.name, left)
+			t.Errorf("%s: %d bytes count as stuck after all connections have ended", x.name, left)
 		}
 	}
 }

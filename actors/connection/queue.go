@@ -130,4 +130,5 @@ func (c *Connection) abandon() {
 		s.release()
 	}
 	c.queue = nil
+	c.setStuck(0)
 }

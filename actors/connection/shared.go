@@ -26,7 +26,7 @@ type Shared struct {
 	Outcast atomic.Bool
 
 	open     atomic.Int64
-	stuck    atomic.Int64    // unsent bytes of connections that sent no response in their last second
+	stuck    atomic.Int64    // response memory of connections that sent no response in their last second
 	byUser   budget.Pool     // connections that have authenticated
 	decoding budget.Pool     // memory for decoding that large requests under way may need, in bytes
 	working  budget.Pool     // memory for decompression that handlers are using, in bytes

@@ -58,7 +58,7 @@ type sharedMapping struct {
 	used time.Duration
 }
 
-// has reports whether a mapping can have a part of a file. A kept file has no windows.
+// has reports whether the mapping covers a range of a file. A kept file is mapped whole.
 func (m *heldMapping) has(file mappedFile, offset, length int64) bool {
 	return m.mappedFile == file && (file.own == "" || m.Covers(offset, length))
 }
@@ -168,7 +168,8 @@ func (c *catalog) mapFile(file mappedFile, f vfs.File, offset, length int64, l *
 // mappedPart returns a part of a file in a mapping that l holds, or nil. open may return nil.
 func (c *catalog) mappedPart(file mappedFile, open func() vfs.File, offset, length int64, l *Lookahead) []byte {
 	m := c.mappings.find(file, offset, length, l)
-	if m != nil && !l.cold { // otherwise pages may have been reclaimed, and a fault would block the Go scheduler's thread
+	// After a cache miss, the mapping's pages may have been reclaimed, and a fault would block a Go thread.
+	if m != nil && !l.cold {
 		if part := m.Part(offset, length); part != nil {
 			return part
 		}
@@ -250,7 +251,7 @@ func (c *catalog) mappedBatches(s *openSegment, rows []row, size int, l *Lookahe
 // checksumMapped returns the checksum of a batch that is not in the CPU's caches. From 4,032 bytes on, hash/crc32 interleaves
 // three distant streams, which defeats the hardware prefetcher. Shorter pieces take a third less time.
 func checksumMapped(b []byte) (sum uint32) {
-	const pieceSize = 7*504 + 8 // whole blocks of its loop for short input, after it has aligned the address
+	const pieceSize = 7*504 + 8 // seven blocks of crc32's amd64 loop, plus up to 8 bytes for alignment
 	for piece := range slices.Chunk(b, pieceSize) {
 		sum = crc32.Update(sum, castagnoli, piece)
 	}

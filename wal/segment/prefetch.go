@@ -158,7 +158,8 @@ func (r *SegmentReader) prefetchOwn(s *openSegment, pos, size int64, l *Lookahea
 	for distance >= size && (distance > pos || !vfs.Resident(f, pos-distance, 1)) {
 		distance /= 2
 	}
-	if pos == 0 && size >= vfs.ChunkSize/4 { // nothing is behind it, and small pages would spoil the first chunk
+	// A replay's first read has no history. It loads the first chunk whole, or that would stay in small pages.
+	if pos == 0 && size >= vfs.ChunkSize/4 {
 		distance = size
 	}
 	if distance < size || size < leastMapped*int64(r.catalog.largeEntry) {
@@ -248,7 +249,7 @@ func (b *placedBatches) resident(all []extent) bool {
 // Prefetch is a list of batches to bring into the page cache. It holds no files, and may be dropped.
 type Prefetch struct {
 	fs      vfs.FS
-	own     string // the segment's file that the extents are in, if they name none
+	own     string // the segment's own file; if set, the extents are in it
 	extents []extent
 	chunks  bool // the batches around them are wanted, too
 }

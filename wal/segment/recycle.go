@@ -14,7 +14,7 @@ import (
 // have been recycled.
 const drainedName = "drained"
 
-// maxOffers is two windows of defragmentation, since one may end before the log has used up the last.
+// maxOffers is the number of files in two defragmentation windows, since one may end before the log has used up the last.
 const maxOffers = 16
 
 // Recycle sets whether drained files are offered to the log. That needs feature level 8: earlier releases would not erase
