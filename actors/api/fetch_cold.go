@@ -21,7 +21,8 @@ func (f *fetchCall) readCold() {
 	slices.SortStableFunc(f.parts, byRank)
 	f.reportRemoteErrors()
 	room, mapped := f.Client.pacedRoom(), f.Client.mayMap()
-	if room <= 0 && slices.ContainsFunc(f.parts, (*fetchPart).hasRecords) {
+	first := slices.IndexFunc(f.parts, (*fetchPart).hasRecords)
+	if first >= 0 && (room <= 0 || !f.Client.Shared.batchFits(f.Client.user, f.firstBatch(f.parts[first]))) {
 		f.awaitMemory()
 		return
 	}
@@ -103,6 +104,14 @@ func (p *fetchPart) hasRecords() bool {
 // onDisk reports whether the records have to be read from local segments.
 func (p *fetchPart) onDisk() bool {
 	return p.hasRecords() && len(p.batches) == 0 && p.remote != remoteReady
+}
+
+// firstBatch returns the size of a partition's first batch, or the largest possible if it has to be read.
+func (f *fetchCall) firstBatch(p *fetchPart) int64 {
+	if len(p.batches) > 0 {
+		return int64(len(p.batches[0]))
+	}
+	return f.largestBatch(p)
 }
 
 // largestBatch returns the bytes to reserve for a read that returns a batch of any size, in whole MiB.

@@ -12,6 +12,9 @@ const (
 	paceWindow = 250 * time.Millisecond
 	// minAllowance is the allowance of a new or very slow client, in bytes.
 	minAllowance = 100 << 10
+	// While responses pile up, one takes at most maxWindows to send, or firstResponse bytes if that is more. A slow client
+	// could not read a larger one within its request timeout, and would reconnect and start over.
+	maxWindows, firstResponse = 40, 1 << 20
 )
 
 // fetchPace measures how many bytes of records a client's socket takes within paceWindow. A larger response would hold memory,
@@ -37,13 +40,17 @@ func (p *fetchPace) allowance() int64 { return max(p.measured.Load(), minAllowan
 // in the first 3/8 of the responses' memory. Slow clients thus share that part, and leave the rest to fast ones.
 func (c *Client) pacedRoom() int {
 	s := c.Shared
-	spare := s.Budget.Responses()/8*3 - s.coldBytes.Load()
-	return min(s.fetchRoom(c.user), int(max(c.pace.allowance(), spare/2)))
+	spare := (s.Budget.Responses()/8*3 - s.coldBytes.Load()) / 2
+	if s.responsesPileUp() {
+		spare = min(spare, max(maxWindows*c.pace.measured.Load(), firstResponse))
+	}
+	return min(s.fetchRoom(c.user), int(max(c.pace.allowance(), spare)))
 }
 
-// mayMap reports whether a client's batches may be in mappings. Once responses hold an eighth of their memory, only fast
-// clients get mappings.
+// responsesPileUp reports whether responses hold an eighth of their memory.
+func (s *Shared) responsesPileUp() bool { return s.coldBytes.Load() >= s.Budget.Responses()/8 }
+
+// mayMap reports whether a client's batches may be in mappings. While responses pile up, only fast clients get mappings.
 func (c *Client) mayMap() bool {
-	s := c.Shared
-	return s.coldBytes.Load() < s.Budget.Responses()/8 || c.pace.allowance() >= vfs.ChunkSize/2
+	return !c.Shared.responsesPileUp() || c.pace.allowance() >= vfs.ChunkSize/2
 }

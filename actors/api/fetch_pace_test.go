@@ -1,6 +1,7 @@
 package api
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -27,6 +28,27 @@ func TestShortReadsRaiseTheAllowance(t *testing.T) {
 	}
 	if reads != 2 {
 		t.Errorf("the last fetch read %d partitions of 2", reads)
+	}
+}
+
+func TestLargeBatchesLeaveRoomForSmallOnes(t *testing.T) {
+	const mib = 1 << 20
+	for _, c := range []struct {
+		held, largest int // of 64 MiB
+		read          bool
+	}{{36, 8, true}, {37, 8, false}, {37, 100, false}, {0, 100, true}, {47, 1, true}} {
+		d := newDesk(t)
+		d.Node.View.Image().Topics["t"].Configs = map[string]string{"max.message.bytes": strconv.Itoa(c.largest * mib)}
+		s := d.client.Shared
+		s.Budget.Bytes = 1 << 30
+		s.HoldResponse("", int64(c.held)*mib)
+		scarce := s.ResponsesScarce()
+		d.request(11, fetchOf(1, mib))
+		answer(d, inSegment)
+		// Otherwise stalled readers that block a fetch would never be disconnected.
+		if read := len(d.asked) > 0; read != c.read || (!read && !scarce) {
+			t.Errorf("%+v: read: %v; scarce: %v", c, read, scarce)
+		}
 	}
 }
 
@@ -59,7 +81,8 @@ func TestSlowConsumersGetSmallResponses(t *testing.T) {
 		mapped         bool
 	}{
 		{"a slow link, alone", 0, slow, 8 * mib, 8 * mib, true},
-		{"a slow link, beside a few", 20 * mib, slow, 2 * mib, 2 * mib, false},
+		{"a slow link, beside one", 8 * mib, link(10 * time.Second), mib, 1198360, false},
+		{"a slow link, beside a few", 22 * mib, slow, mib, mib, false},
 		{"a slow link, beside many", 24 * mib, slow, 100 * kib, 200 * kib, false},
 		{"a fast link, beside many", 24 * mib, fast, 100 * kib, 6 * mib, true},
 	} {

@@ -23,8 +23,15 @@ func (s *Shared) fetchRoom(user string) int {
 	return int(s.coldBytes.Room(user, s.Budget.Responses()/4*3) / 4)
 }
 
+// batchFits reports whether a fetch may begin with a batch of this size. A large one must leave a sixteenth of the
+// responses' memory to other fetches, or a few slow clients would stop them all.
+func (s *Shared) batchFits(user string, size int64) bool {
+	all := s.Budget.Responses()
+	return size <= all/64 || min(size, all/8)+all/16 <= s.coldBytes.Room(user, all/4*3)
+}
+
 // ResponsesScarce reports whether fetches are slowed down noticeably for lack of memory.
-func (s *Shared) ResponsesScarce() bool { return int64(s.fetchRoom("")) < s.Budget.Responses()/32 }
+func (s *Shared) ResponsesScarce() bool { return !s.batchFits("", s.Budget.Responses()) }
 
 // HoldResponse counts n bytes of an encoded response until release is called, on any goroutine.
 func (s *Shared) HoldResponse(user string, n int64) (release func()) {

@@ -95,8 +95,8 @@ func TestSlowReadersYieldOnlyMemoryThatTheyHold(t *testing.T) {
 	}{
 		{"slow readers within their share, beside fast ones", 24, 20, 0},
 		{"slow readers, with memory to spare", 36, 0, 0},
-		{"slow readers, beside fast ones", 36, 8, 4},
-		{"only slow readers", 48, 0, 8},
+		{"slow readers, beside fast ones", 36, 8, 5},
+		{"only slow readers", 48, 0, 12},
 	} {
 		s := stage.New(t, 1)
 		s.Node.Runtime = &actors.Runtime{System: s.ActorSystem()}
@@ -125,6 +125,7 @@ func TestSlowReadersYieldOnlyMemoryThatTheyHold(t *testing.T) {
 				c.checkReader()
 				if socket.aborted {
 					slots[i].sent()
+					c.abandon()
 				}
 			}
 		}
