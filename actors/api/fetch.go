@@ -77,6 +77,7 @@ type fetchCall struct {
 	done      bool
 	downloads bool     // the deadline is that of remote.fetch.max.wait.ms
 	cold      int64    // bytes charged to Shared.coldBytes
+	strict    bool     // memory is short, so the first batch read from segments must not exceed the limit either
 	planned   int      // bytes of records, if each read from segments returns all that it may
 	free      []func() // for the buffers of what was read from segments, once the response is sent
 	cancel    func()

@@ -22,7 +22,8 @@ func (f *fetchCall) readCold() {
 	f.reportRemoteErrors()
 	room, mapped := f.Client.pacedRoom(), f.Client.mayMap()
 	first := slices.IndexFunc(f.parts, (*fetchPart).hasRecords)
-	if first >= 0 && (room <= 0 || !f.Client.Shared.batchFits(f.Client.user, f.firstBatch(f.parts[first]))) {
+	f.strict = first >= 0 && !f.firstBatchFits(f.parts[first])
+	if first >= 0 && (room <= 0 || (f.strict && len(f.parts[first].batches) > 0)) {
 		f.awaitMemory()
 		return
 	}
@@ -38,7 +39,9 @@ func (f *fetchCall) readCold() {
 		switch {
 		case !p.hasRecords(), p.onDisk() && diskRoom <= 0:
 		case len(p.batches) == 0:
-			if p.readBytes, p.first = min(max(limit-total, 0), p.mostToRead()), total == 0; p.readBytes == 0 && !p.first {
+			p.readBytes = min(max(limit-total, 0), p.mostToRead())
+			p.first = total == 0 && !f.strict
+			if p.readBytes == 0 && !p.first {
 				continue
 			}
 			if p.reserved = int64(p.readBytes); p.first {
@@ -51,7 +54,7 @@ func (f *fetchCall) readCold() {
 			}
 			cold = append(cold, p)
 		default:
-			p.trim(limit-total, hot == 0)
+			p.trim(limit-total, hot == 0 && f.firstBatchFits(p))
 			total, hot = total+p.size, hot+p.size
 		}
 	}
@@ -106,12 +109,12 @@ func (p *fetchPart) onDisk() bool {
 	return p.hasRecords() && len(p.batches) == 0 && p.remote != remoteReady
 }
 
-// firstBatch returns the size of a partition's first batch, or the largest possible if it has to be read.
-func (f *fetchCall) firstBatch(p *fetchPart) int64 {
+// firstBatchFits reports whether there is memory for a partition's first batch. Until that is read, it counts as largestBatch.
+func (f *fetchCall) firstBatchFits(p *fetchPart) bool {
 	if len(p.batches) > 0 {
-		return int64(len(p.batches[0]))
+		return f.Client.Shared.batchFits(f.Client.user, int64(len(p.batches[0])))
 	}
-	return f.largestBatch(p)
+	return f.Client.Shared.batchFits(f.Client.user, f.largestBatch(p))
 }
 
 // largestBatch returns the bytes to reserve for a read that returns a batch of any size, in whole MiB.
@@ -141,6 +144,10 @@ func (f *fetchCall) coldDone() {
 	for _, p := range f.parts { // only now is it known which batch is the first, and how large it is
 		p.trim(f.limit-total, total == 0)
 		total += p.size
+	}
+	if f.strict && total == 0 {
+		f.awaitMemory()
+		return
 	}
 	left := f.deadline - f.Monotonic()
 	news := slices.ContainsFunc(f.parts, func(p *fetchPart) bool {

@@ -35,19 +35,36 @@ func TestLargeBatchesLeaveRoomForSmallOnes(t *testing.T) {
 	const mib = 1 << 20
 	for _, c := range []struct {
 		held, largest int // of 64 MiB
-		read          bool
+		minOne        bool
 	}{{36, 8, true}, {37, 8, false}, {37, 100, false}, {0, 100, true}, {47, 1, true}} {
 		d := newDesk(t)
 		d.Node.View.Image().Topics["t"].Configs = map[string]string{"max.message.bytes": strconv.Itoa(c.largest * mib)}
 		s := d.client.Shared
 		s.Budget.Bytes = 1 << 30
-		s.HoldResponse("", int64(c.held)*mib)
+		release := s.HoldResponse("", int64(c.held)*mib)
 		scarce := s.ResponsesScarce()
 		d.request(11, fetchOf(1, mib))
 		answer(d, inSegment)
-		// Otherwise stalled readers that block a fetch would never be disconnected.
-		if read := len(d.asked) > 0; read != c.read || (!read && !scarce) {
-			t.Errorf("%+v: read: %v; scarce: %v", c, read, scarce)
+		// Unless memory counts as scarce, stalled readers that block a batch would never be disconnected.
+		read := d.asked[0].m.(*message.ReadCold).Range
+		if read.MinOne != c.minOne || read.MaxBytes == 0 || (!read.MinOne && !scarce) {
+			t.Errorf("%+v: read: %+v; scarce: %v", c, read, scarce)
+		}
+		if c.minOne {
+			continue
+		}
+		// The batch is too large, so the fetch waits until there is memory.
+		answer(d, func(_ *message.ReadCold, to message.Answered) any { return &message.ColdRead{Answered: to} })
+		release()
+		d.pass(memoryBackoff)
+		answer(d, func(m *message.ReadCold, to message.Answered) any {
+			if !m.Range.MinOne {
+				t.Errorf("%+v: the second read cannot return a large batch either", c)
+			}
+			return &message.ColdRead{Answered: to, Batches: [][]byte{stored(0, 2*mib)}}
+		})
+		if len(d.answers) != 1 || len(d.answers[0]) < 2*mib || s.coldBytes.Load() != 0 {
+			t.Errorf("%+v: %d responses, and %d bytes stay charged", c, len(d.answers), s.coldBytes.Load())
 		}
 	}
 }
@@ -81,8 +98,8 @@ func TestSlowConsumersGetSmallResponses(t *testing.T) {
 		mapped         bool
 	}{
 		{"a slow link, alone", 0, slow, 8 * mib, 8 * mib, true},
-		{"a slow link, beside one", 8 * mib, link(10 * time.Second), mib, 1198360, false},
-		{"a slow link, beside a few", 22 * mib, slow, mib, mib, false},
+		{"a slow link, beside one", 8 * mib, slow, 100 * kib, 1_560_380, false}, // about longWait
+		{"a slow link, beside a few", 22 * mib, slow, 100 * kib, mib, false},
 		{"a slow link, beside many", 24 * mib, slow, 100 * kib, 200 * kib, false},
 		{"a fast link, beside many", 24 * mib, fast, 100 * kib, 6 * mib, true},
 	} {

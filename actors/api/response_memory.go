@@ -24,13 +24,14 @@ func (s *Shared) fetchRoom(user string) int {
 }
 
 // batchFits reports whether a fetch may begin with a batch of this size. A large one must leave a sixteenth of the
-// responses' memory to other fetches, or a few slow clients would stop them all.
+// responses' memory for other fetches, or a few slow clients would stop them all.
 func (s *Shared) batchFits(user string, size int64) bool {
 	all := s.Budget.Responses()
 	return size <= all/64 || min(size, all/8)+all/16 <= s.coldBytes.Room(user, all/4*3)
 }
 
-// ResponsesScarce reports whether fetches are slowed down noticeably for lack of memory.
+// ResponsesScarce reports whether fetches are slowed down noticeably for lack of memory. It is true whenever
+// batchFits refuses a batch, so that the stalled readers which block that batch can be disconnected.
 func (s *Shared) ResponsesScarce() bool { return !s.batchFits("", s.Budget.Responses()) }
 
 // HoldResponse counts n bytes of an encoded response until release is called, on any goroutine.

@@ -169,7 +169,7 @@ var storageMutants = []mutant{
 	{"MAP", "a chunk that still gets direct writes is read ahead", "wal/segment/prefetch.go",
 		"if seg.Sealed {", "if seg.Bytes > 0 {", []string{"-count=1 -run ReadAhead ./wal/segment"}},
 	{"MAP", "slow consumers take all response memory", "actors/api/fetch_pace.go",
-		"allowance(), spare)", "allowance(), spare+1<<30)", []string{"-count=1 -run SlowConsumers ./actors/api"}},
+		"short.get(), spare)", "short.get(), spare+1<<30)", []string{"-count=1 -run SlowConsumers ./actors/api"}},
 	{"MAP", "slow readers are closed for memory that fast ones hold", "actors/connection/memory.go",
 		"s.stuck.Load() >= s.Budget.Responses()/2", "true", []string{"-count=1 -run SlowReaders ./actors/connection"}},
 	{"MAP", "a connection reads a mapped batch", "actors/api/fetch_cold.go",

@@ -158,7 +158,7 @@ func (r *SegmentReader) prefetchOwn(s *openSegment, pos, size int64, l *Lookahea
 	for distance >= size && (distance > pos || !vfs.Resident(f, pos-distance, 1)) {
 		distance /= 2
 	}
-	// A replay's first read has no history. It loads the first chunk whole, or that would stay in small pages.
+	// A replay's first read has no history. It loads the whole first chunk, which then gets a huge page too.
 	if pos == 0 && size >= vfs.ChunkSize/4 {
 		distance = size
 	}

@@ -173,7 +173,7 @@ func TestConsumersThatDoNotRead(t *testing.T) {
 		}
 	}
 	e2e.Eventually(t, time.Minute, "the memory for responses is used up", func() error {
-		if used := e2e.Metric(t, n, "chronik_response_memory_bytes"); used < 12<<20 {
+		if used := e2e.Metric(t, n, "chronik_response_memory_bytes"); used < 2*size {
 			return fmt.Errorf("%d bytes", used)
 		}
 		return nil
