@@ -43,6 +43,8 @@ type found struct {
 	reserved  int64 // bytes charged for a read from segments or the object store
 	readBytes int   // the limit of that read
 	first     bool  // it returns the first batch of the response, whatever its size
+	maxFirst  int   // if positive, that batch must not exceed this after all
+	large     bool  // the next batch has exceeded maxFirst
 	paced     bool  // it is background work
 	mapped    bool  // it may return batches in a mapping
 	pid       *actor.PID
@@ -77,8 +79,7 @@ type fetchCall struct {
 	done      bool
 	downloads bool     // the deadline is that of remote.fetch.max.wait.ms
 	cold      int64    // bytes charged to Shared.coldBytes
-	strict    bool     // memory is short, so the first batch read from segments must not exceed the limit either
-	planned   int      // bytes of records, if each read from segments returns all that it may
+	planned   int      // upper estimate of the response's record bytes, for fetchPace
 	free      []func() // for the buffers of what was read from segments, once the response is sent
 	cancel    func()
 	starved   time.Duration // how long it has waited for memory

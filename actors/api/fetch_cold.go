@@ -22,8 +22,7 @@ func (f *fetchCall) readCold() {
 	f.reportRemoteErrors()
 	room, mapped := f.Client.pacedRoom(), f.Client.mayMap()
 	first := slices.IndexFunc(f.parts, (*fetchPart).hasRecords)
-	f.strict = first >= 0 && !f.firstBatchFits(f.parts[first])
-	if first >= 0 && (room <= 0 || (f.strict && len(f.parts[first].batches) > 0)) {
+	if first >= 0 && (room <= 0 || !f.firstBatchFits(f.parts[first])) {
 		f.awaitMemory()
 		return
 	}
@@ -36,16 +35,15 @@ func (f *fetchCall) readCold() {
 		diskRoom = saturatedRead
 	}
 	for _, p := range f.parts {
+		p.maxFirst = 0
 		switch {
 		case !p.hasRecords(), p.onDisk() && diskRoom <= 0:
 		case len(p.batches) == 0:
-			p.readBytes = min(max(limit-total, 0), p.mostToRead())
-			p.first = total == 0 && !f.strict
-			if p.readBytes == 0 && !p.first {
+			if p.readBytes, p.first = min(max(limit-total, 0), p.mostToRead()), total == 0; p.readBytes == 0 && !p.first {
 				continue
 			}
 			if p.reserved = int64(p.readBytes); p.first {
-				p.reserved = max(p.reserved, f.largestBatch(p))
+				p.reserved = max(p.reserved, f.reserveFirst(p))
 			}
 			f.giveBack(-p.reserved)
 			total += max(p.readBytes, 1)
@@ -54,7 +52,7 @@ func (f *fetchCall) readCold() {
 			}
 			cold = append(cold, p)
 		default:
-			p.trim(limit-total, hot == 0 && f.firstBatchFits(p))
+			p.trim(limit-total, hot == 0)
 			total, hot = total+p.size, hot+p.size
 		}
 	}
@@ -95,7 +93,7 @@ func (p *fetchPart) read(to message.ReplyTo) any {
 		return &message.ReadRemote{ReplyTo: to, Range: *p.reply.Remote, MaxBytes: p.readBytes, MinOne: p.first}
 	}
 	r := *p.reply.Cold
-	r.MaxBytes, r.MinOne = p.readBytes, p.first
+	r.MaxBytes, r.MinOne, r.MaxFirst = p.readBytes, p.first, p.maxFirst
 	return &message.ReadCold{ReplyTo: to, Range: r, Paced: p.paced, Mapped: p.mapped}
 }
 
@@ -109,12 +107,23 @@ func (p *fetchPart) onDisk() bool {
 	return p.hasRecords() && len(p.batches) == 0 && p.remote != remoteReady
 }
 
-// firstBatchFits reports whether there is memory for a partition's first batch. Until that is read, it counts as largestBatch.
+// firstBatchFits reports whether there is memory for a partition's first batch, as far as its size is known.
 func (f *fetchCall) firstBatchFits(p *fetchPart) bool {
 	if len(p.batches) > 0 {
-		return f.Client.Shared.batchFits(f.Client.user, int64(len(p.batches[0])))
+		return f.Client.Shared.batchFits(int64(len(p.batches[0])))
 	}
-	return f.Client.Shared.batchFits(f.Client.user, f.largestBatch(p))
+	return !p.large || f.Client.Shared.batchFits(f.largestBatch(p))
+}
+
+// reserveFirst returns the bytes to reserve for the response's first batch. While a large one would not fit, it limits the
+// read to small ones.
+func (f *fetchCall) reserveFirst(p *fetchPart) int64 {
+	size := f.largestBatch(p)
+	if !p.onDisk() || f.Client.Shared.batchFits(size) {
+		return size
+	}
+	p.maxFirst = largeBatch
+	return largeBatch / 2
 }
 
 // largestBatch returns the bytes to reserve for a read that returns a batch of any size, in whole MiB.
@@ -145,7 +154,10 @@ func (f *fetchCall) coldDone() {
 		p.trim(f.limit-total, total == 0)
 		total += p.size
 	}
-	if f.strict && total == 0 {
+	// An empty read that was limited to small batches does not prove a hole.
+	limited := slices.IndexFunc(f.parts, func(p *fetchPart) bool { return p.maxFirst > 0 && p.hasRecords() })
+	if limited >= 0 && total == 0 {
+		f.parts[limited].large = true
 		f.awaitMemory()
 		return
 	}

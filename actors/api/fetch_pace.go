@@ -10,7 +10,7 @@ import (
 const (
 	// shortWait is how long a response may always wait for its socket. A longer wait holds memory, mappings and pinned pages.
 	shortWait = 250 * time.Millisecond
-	// longWait is how long it may wait while there is spare memory. That is well below a client's request timeout.
+	// longWait is how long a response may wait while memory is spare. It is well below clients' request timeouts.
 	longWait = 10 * time.Second
 	// minAllowance is the allowance of a new or very slow client, in bytes.
 	minAllowance = 100 << 10
@@ -21,6 +21,7 @@ type allowance struct{ bytes atomic.Int64 }
 
 func (a *allowance) get() int64 { return max(a.bytes.Load(), minAllowance) }
 
+// update sets the allowance from a response that has waited for its socket. within is the target for that wait.
 func (a *allowance) update(size, planned int, waited, within time.Duration) {
 	if 2*waited > within {
 		a.bytes.Store(int64(float64(size) * within.Seconds() / waited.Seconds()))

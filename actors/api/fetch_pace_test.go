@@ -34,36 +34,33 @@ func TestShortReadsRaiseTheAllowance(t *testing.T) {
 func TestLargeBatchesLeaveRoomForSmallOnes(t *testing.T) {
 	const mib = 1 << 20
 	for _, c := range []struct {
-		held, largest int // of 64 MiB
-		minOne        bool
-	}{{36, 8, true}, {37, 8, false}, {37, 100, false}, {0, 100, true}, {47, 1, true}} {
+		held, largest, batch int // in MiB; responses have 64
+		waits                bool
+	}{{32, 8, 5, false}, {33, 8, 5, true}, {33, 100, 50, true}, {32, 100, 50, false}, {47, 8, 1, false}, {47, 1, 1, false}} {
 		d := newDesk(t)
 		d.Node.View.Image().Topics["t"].Configs = map[string]string{"max.message.bytes": strconv.Itoa(c.largest * mib)}
 		s := d.client.Shared
 		s.Budget.Bytes = 1 << 30
 		release := s.HoldResponse("", int64(c.held)*mib)
-		scarce := s.ResponsesScarce()
-		d.request(11, fetchOf(1, mib))
-		answer(d, inSegment)
-		// Unless memory counts as scarce, stalled readers that block a batch would never be disconnected.
-		read := d.asked[0].m.(*message.ReadCold).Range
-		if read.MinOne != c.minOne || read.MaxBytes == 0 || (!read.MinOne && !scarce) {
-			t.Errorf("%+v: read: %+v; scarce: %v", c, read, scarce)
-		}
-		if c.minOne {
-			continue
-		}
-		// The batch is too large, so the fetch waits until there is memory.
-		answer(d, func(_ *message.ReadCold, to message.Answered) any { return &message.ColdRead{Answered: to} })
-		release()
-		d.pass(memoryBackoff)
-		answer(d, func(m *message.ReadCold, to message.Answered) any {
-			if !m.Range.MinOne {
-				t.Errorf("%+v: the second read cannot return a large batch either", c)
+		read := func(m *message.ReadCold, to message.Answered) any {
+			if most := m.Range.MaxFirst; !m.Range.MinOne || (most > 0 && most < c.batch*mib) {
+				return &message.ColdRead{Answered: to}
 			}
-			return &message.ColdRead{Answered: to, Batches: [][]byte{stored(0, 2*mib)}}
-		})
-		if len(d.answers) != 1 || len(d.answers[0]) < 2*mib || s.coldBytes.Load() != 0 {
+			return &message.ColdRead{Answered: to, Batches: [][]byte{stored(0, c.batch*mib)}}
+		}
+		d.request(11, fetchOf(1, 1000))
+		answer(d, inSegment)
+		answer(d, read)
+		d.pass(memoryBackoff)
+		if waits := len(d.answers) == 0; waits != c.waits || len(d.asked) > 0 {
+			t.Fatalf("%+v: the fetch waits: %v, with %d reads", c, waits, len(d.asked))
+		}
+		release()
+		if c.waits {
+			d.pass(memoryBackoff)
+			answer(d, read)
+		}
+		if len(d.answers) != 1 || len(d.answers[0]) < c.batch*mib || s.coldBytes.Load() != 0 {
 			t.Errorf("%+v: %d responses, and %d bytes stay charged", c, len(d.answers), s.coldBytes.Load())
 		}
 	}

@@ -12,6 +12,7 @@ import (
 //   - earlier partitions of the request have used up the limit of the response, or all clients together the
 //     memory for responses (response_memory.go)
 //   - its next batch exceeds the partition's limit, and an earlier partition has records
+//   - its next batch is large, and memory for responses is short (batchFits)
 //   - the response names a preferred replica or a diverging epoch instead
 //   - its records are in the object store and not downloaded yet, or exceed the rate limit (fetch_remote.go)
 //   - compaction has removed all records from the offset up to where the client may read (coldDone)

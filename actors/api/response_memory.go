@@ -23,16 +23,16 @@ func (s *Shared) fetchRoom(user string) int {
 	return int(s.coldBytes.Room(user, s.Budget.Responses()/4*3) / 4)
 }
 
-// batchFits reports whether a fetch may begin with a batch of this size. A large one must leave a sixteenth of the
-// responses' memory for other fetches, or a few slow clients would stop them all.
-func (s *Shared) batchFits(user string, size int64) bool {
-	all := s.Budget.Responses()
-	return size <= all/64 || min(size, all/8)+all/16 <= s.coldBytes.Room(user, all/4*3)
-}
+// largeBatch is the size from which a batch may have to wait for memory.
+const largeBatch = 2 << 20
 
-// ResponsesScarce reports whether fetches are slowed down noticeably for lack of memory. It is true whenever
-// batchFits refuses a batch, so that the stalled readers which block that batch can be disconnected.
-func (s *Shared) ResponsesScarce() bool { return !s.batchFits("", s.Budget.Responses()) }
+// batchFits reports whether a fetch may begin with a batch of this size. Large ones leave an eighth of the responses'
+// memory to other fetches, or a few slow clients would stop them all. No batch waits while responses hold at most half of their
+// memory; beyond that, stalled readers are disconnected.
+func (s *Shared) batchFits(size int64) bool {
+	eighth := s.Budget.Responses() / 8
+	return size < largeBatch || s.coldBytes.Load()+min(size, eighth) <= 5*eighth
+}
 
 // HoldResponse counts n bytes of an encoded response until release is called, on any goroutine.
 func (s *Shared) HoldResponse(user string, n int64) (release func()) {
@@ -61,8 +61,8 @@ func (s *Shared) ProduceMustWait(user string) bool {
 	return s.recompressed.Load() > 0 && s.recompressed.Room(user, s.Budget.Requests()/2) <= 0
 }
 
-// UnsentFetchMemory returns the memory of the client's fetch responses that wait for its socket. Their buffers can be twice
-// as large as their records.
+// UnsentFetchMemory returns the memory of the client's fetch responses that wait for its socket. The responses' buffers
+// can be twice as large as their records.
 func (c *Client) UnsentFetchMemory() int64 { return c.unsent.Load() }
 
 // charge adds n bytes, which may be negative, to the memory of the response being built. Closing the client releases them.

@@ -23,7 +23,7 @@ const (
 	uncountedRequest  = 32 << 10
 	uncountedResponse = 16 << 10
 
-	// While slow readers make memory for responses scarce, a client must read a pending response within slowReaderGrace,
+	// While stalled readers hold over half of the responses' memory, a client must read a pending response within slowReaderGrace,
 	// plus one second for every slowReaderRate pending bytes.
 	slowReaderGrace = 5 * time.Second
 	slowReaderRate  = 1 << 20
@@ -116,41 +116,36 @@ func (c *Connection) holdResponse(s *slot) {
 
 // slowReader tracks the read progress of a client with large unsent responses.
 type slowReader struct {
-	watched   bool
-	responses int64         // number of responses sent
-	since     time.Duration // when that number last changed; monotonic
-	stuck     int64         // this connection's part of Shared.stuck
+	watched      bool
+	responses    int64         // number of responses sent
+	since        time.Duration // when that number last changed; monotonic
+	stalledBytes int64         // this connection's part of Shared.stalledBytes
 }
 
-// setStuck sets this connection's part of Shared.stuck.
-func (c *Connection) setStuck(n int64) {
-	c.shared.stuck.Add(n - c.reader.stuck)
-	c.reader.stuck = n
+// setStalledBytes sets this connection's part of Shared.stalledBytes.
+func (c *Connection) setStalledBytes(n int64) {
+	c.shared.stalledBytes.Add(n - c.reader.stalledBytes)
+	c.reader.stalledBytes = n
 }
 
-// starvedBySlowReaders reports whether memory for responses is scarce, and slow clients hold at least half of it. A
-// shortage that fast consumers cause passes by itself.
-func (s *Shared) starvedBySlowReaders() bool {
-	return s.ResponsesScarce() && s.stuck.Load() >= s.Budget.Responses()/2
-}
-
-// checkReader closes the connection if its client does not read, and other clients need the memory.
+// checkReader closes the connection if its client does not read, and such clients hold most of the responses' memory.
+// A shortage that fast consumers cause passes by itself.
 func (c *Connection) checkReader() {
 	r, waiting := &c.reader, c.unsent.bytes.Load()
 	if waiting == 0 {
 		r.watched = false
-		c.setStuck(0)
+		c.setStalledBytes(0)
 		return
 	}
 	if n := c.unsent.responses.Load(); n != r.responses {
 		r.responses, r.since = n, c.monotonic()
-		c.setStuck(0)
+		c.setStalledBytes(0)
 	} else {
-		c.setStuck(max(waiting, c.client.UnsentFetchMemory()))
+		c.setStalledBytes(max(waiting, c.client.UnsentFetchMemory()))
 	}
 	late := c.monotonic()-r.since >= slowReaderGrace+time.Duration(waiting/slowReaderRate)*time.Second
 	socket, ok := c.socket.(env.SecureSocket)
-	if !ok || !late || !c.shared.starvedBySlowReaders() {
+	if !ok || !late || c.shared.stalledBytes.Load() <= c.shared.Budget.Responses()/2 {
 		c.schedule(time.Second, c.checkReader)
 		return
 	}

@@ -94,9 +94,9 @@ func TestSlowReadersYieldOnlyMemoryThatTheyHold(t *testing.T) {
 		slow, fast, evictions int64 // connections with 1 MiB each
 	}{
 		{"slow readers within their share, beside fast ones", 24, 20, 0},
-		{"slow readers, with memory to spare", 36, 0, 0},
-		{"slow readers, beside fast ones", 36, 8, 5},
-		{"only slow readers", 48, 0, 12},
+		{"slow readers with half of the memory", 32, 8, 0},
+		{"slow readers, beside fast ones", 36, 8, 4},
+		{"only slow readers", 48, 0, 16},
 	} {
 		s := stage.New(t, 1)
 		s.Node.Runtime = &actors.Runtime{System: s.ActorSystem()}
@@ -135,8 +135,8 @@ func TestSlowReadersYieldOnlyMemoryThatTheyHold(t *testing.T) {
 		for _, c := range all {
 			c.abandon()
 		}
-		if left := shared.stuck.Load(); left != 0 {
-			t.Errorf("%s: %d bytes count as stuck after all connections have ended", x.name, left)
+		if left := shared.stalledBytes.Load(); left != 0 {
+			t.Errorf("%s: %d bytes count as stalled after all connections have ended", x.name, left)
 		}
 	}
 }

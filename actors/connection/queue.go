@@ -130,5 +130,5 @@ func (c *Connection) abandon() {
 		s.release()
 	}
 	c.queue = nil
-	c.setStuck(0)
+	c.setStalledBytes(0)
 }

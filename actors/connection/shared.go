@@ -25,15 +25,15 @@ type Shared struct {
 	// close their connection.
 	Outcast atomic.Bool
 
-	open     atomic.Int64
-	stuck    atomic.Int64    // response memory of connections that sent no response in their last second
-	byUser   budget.Pool     // connections that have authenticated
-	decoding budget.Pool     // memory for decoding that large requests under way may need, in bytes
-	working  budget.Pool     // memory for decompression that handlers are using, in bytes
-	frames   env.FrameMemory // nil if the network cannot limit it
-	pins     env.PinLimit    // likewise
-	trickles quota.Meters    // see userTrickle
-	complain loglimit.Limiter
+	open         atomic.Int64
+	stalledBytes atomic.Int64    // response memory of connections that sent no response in their last second
+	byUser       budget.Pool     // connections that have authenticated
+	decoding     budget.Pool     // memory for decoding that large requests under way may need, in bytes
+	working      budget.Pool     // memory for decompression that handlers are using, in bytes
+	frames       env.FrameMemory // nil if the network cannot limit it
+	pins         env.PinLimit    // likewise
+	trickles     quota.Meters    // see userTrickle
+	complain     loglimit.Limiter
 
 	incompatible incompatible
 

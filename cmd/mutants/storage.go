@@ -171,7 +171,7 @@ var storageMutants = []mutant{
 	{"MAP", "slow consumers take all response memory", "actors/api/fetch_pace.go",
 		"short.get(), spare)", "short.get(), spare+1<<30)", []string{"-count=1 -run SlowConsumers ./actors/api"}},
 	{"MAP", "slow readers are closed for memory that fast ones hold", "actors/connection/memory.go",
-		"s.stuck.Load() >= s.Budget.Responses()/2", "true", []string{"-count=1 -run SlowReaders ./actors/connection"}},
+		"c.shared.stalledBytes.Load() <= c.shared.Budget.Responses()/2", "false", []string{"-count=1 -run SlowReaders ./actors/connection"}},
 	{"MAP", "a connection reads a mapped batch", "actors/api/fetch_cold.go",
 		"if p.summaries != nil {", "if last < 0 {", []string{"-count=1 -run Mapped ./actors/api"}},
 	{"MAP", "a mapped file is emptied although a backup links to it", "wal/segment/leaving.go",

@@ -48,6 +48,18 @@ func (n *node) mustMap(t *testing.T, g wal.GroupID) (first []byte, release func(
 	return batches[0], release
 }
 
+func TestMaxFirstLimitsMinOne(t *testing.T) {
+	t.Parallel()
+	n := withLargePersonal(t, memfs.NewMem())
+	size := len(n.feeds[3].batches[0])
+	for most, want := range map[int]int{0: 1, size: 1, size - 1: 0} {
+		batches, err := n.segs.Reader().Read(ColdRange{Group: 3, To: n.acked[3], MaxBytes: 1, MinOne: true, MaxFirst: most})
+		if err != nil || len(batches) != want {
+			t.Errorf("a batch of %d bytes, MaxFirst %d: %d batches, %v", size, most, len(batches), err)
+		}
+	}
+}
+
 func TestMappedBatchSurvivesErasure(t *testing.T) {
 	t.Parallel()
 	for _, stalled := range []bool{true, false} {

@@ -248,7 +248,8 @@ func (r *SegmentReader) read(s *openSegment, c *ColdRange) ([][]byte, error) {
 	}
 	rows, size, start := l.rows[:0], 0, i
 	for row := first; ; {
-		if row.base >= c.To || size+int(row.length) > c.MaxBytes && (len(rows) > 0 || !c.MinOne) {
+		exempt := len(rows) == 0 && c.MinOne && (c.MaxFirst == 0 || int(row.length) <= c.MaxFirst)
+		if row.base >= c.To || (size+int(row.length) > c.MaxBytes && !exempt) {
 			break
 		}
 		rows = append(rows, row)

@@ -170,6 +170,8 @@ type ColdRange struct {
 	To         int64
 	MaxBytes   int
 	MinOne     bool
+	// MaxFirst, if positive, is the size of the largest batch for which MinOne applies.
+	MaxFirst int
 	// Estimate is about how many bytes lie between From and To.
 	Estimate int64
 	// Txns are the .txn files that may name aborted transactions of the range; only for read_committed.
