@@ -88,8 +88,8 @@ func measureConsumers(r *turnRun, rehearsed bool) {
 
 // measureUncached records the totals of some passes, each given by the flags that select its partitions.
 //
-// A virtual machine pays for the first touch of memory that it has returned to its host. Kafka has just filled the page cache
-// with its writes, and Chronik has not. After a rehearsal, both reuse memory, as a node with a full page cache does.
+// A virtual machine pays for the first touch of memory that it has returned to its host. How much that is depends on what
+// each side did before. After a rehearsal, both reuse memory, as a node with a full page cache does.
 func (r *turnRun) measureUncached(part string, rehearsed bool, passes ...[]string) {
 	bytesRead := func() int64 { return e2e.ProcField(r.t, r.broker.pids[0], "io", `(?m)^read_bytes: (\d+)`) }
 	var mb, seconds, cpu, read float64
