@@ -74,6 +74,15 @@ var matrixFixtures = map[string]func(*testing.T) *matrixFixture{
 		r.write("plain", "last", 0, nil)
 		return r.freeze()
 	},
+	// A drained file waits for the log to reuse it.
+	"recycling": func(t *testing.T) *matrixFixture {
+		r := fillMatrix(t, 1)
+		r.Await("a drained file", func() bool {
+			r.rounds(1)
+			return r.has("data/segments/drained/*.data")
+		})
+		return r.freeze()
+	},
 	"secured-single": func(t *testing.T) *matrixFixture { return fillMatrix(t, 1).secure() },
 	"secured":        func(t *testing.T) *matrixFixture { return fillMatrix(t, 3).secure() },
 	"leftovers": func(t *testing.T) *matrixFixture {

@@ -50,7 +50,7 @@ var storedKinds = []storedKind{
 	kindRow("scrub", `data/segments/scrub`, "leftovers"),
 	kindRow("wal", `data/wal/\d+\.wal`, "single alone three two two-busy"),
 	kindRow("kept", `data/wal/\d+\.data`, "single alone three two"),
-	kindRow("drained", `data/segments/drained/\d+\.data`, "deleting two-busy"),
+	kindRow("drained", `data/segments/drained/\d+\.data`, "recycling"),
 	kindRow("journal", `data/segments/journal/\d+\.wal`, "single alone three two"),
 	kindRow("manifest", `data/segments/\d+/manifest`, "single alone three two"),
 	kindRow("copy", `data/segments/\d+/copy`, "copying"),
