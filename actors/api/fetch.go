@@ -42,8 +42,8 @@ type found struct {
 	part      *cluster.Partition
 	reserved  int64 // bytes charged for a read from segments or the object store
 	readBytes int   // the limit of that read
-	first     bool  // it returns the first batch of the response, whatever its size
-	maxFirst  int   // if positive, that batch must not exceed this after all
+	first     bool  // it returns the first batch of the response, even beyond that limit
+	maxFirst  int   // see segment.ColdRange.MaxFirst
 	large     bool  // the next batch has exceeded maxFirst
 	paced     bool  // it is background work
 	mapped    bool  // it may return batches in a mapping

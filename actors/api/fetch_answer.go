@@ -61,11 +61,12 @@ func (f *fetchCall) answer() {
 	if f.session != nil {
 		f.endSession()
 	}
-	cold, buffers, user := f.cold, f.free, f.Client.user
-	f.Client.cold -= cold
-	client, planned, answered := f.Client, f.planned, f.Monotonic()
+	client, user := f.Client, f.Client.user
+	cold, buffers := f.cold, f.free
+	planned, answered := f.planned, f.Monotonic()
+	client.cold -= cold
 	client.unsent.Add(cold)
-	f.Client.Shared.errors.count(resp)
+	client.Shared.errors.count(resp)
 	f.ReplyParts(protocol.EncodeFetch(f.Header.CorrelationID, resp, func(t, p int) [][]byte { return batches[t][p] }), func() {
 		for _, free := range buffers {
 			free()

@@ -123,7 +123,7 @@ func (f *fetchCall) reserveFirst(p *fetchPart) int64 {
 		return size
 	}
 	p.maxFirst = largeBatch
-	return largeBatch / 2
+	return largeBatch / 2 // what largestBatch reserves for a batch below largeBatch
 }
 
 // largestBatch returns the bytes to reserve for a read that returns a batch of any size, in whole MiB.
