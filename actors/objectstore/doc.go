@@ -22,6 +22,7 @@
 //	segments/   tiered data
 //	backups/    restore points, and data that only they need
 //	tables/     Iceberg tables
+//	transit/    encrypted appends on their way to followers, for a few seconds
 //
 // # Invariants
 //

@@ -18,12 +18,13 @@ const (
 	Control              // small objects, listings and deletions
 	Table                // writing and maintaining Iceberg tables
 	Owner                // the check of the prefix's owner
+	Transit              // appends on their way to followers
 	lanes
 )
 
 // Width returns how many jobs of the lane run at a time.
 func (l Lane) Width() int {
-	return [lanes]int{Upload: 16, Download: 16, Backup: 4, Control: 4, Table: 32, Owner: 1}[l]
+	return [lanes]int{Upload: 16, Download: 16, Backup: 4, Control: 4, Table: 32, Owner: 1, Transit: 128}[l]
 }
 
 // MaxWaiting is how many jobs of a lane may wait for their turn.

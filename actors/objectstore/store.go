@@ -14,6 +14,7 @@ const (
 	OwnerDir    = "owner/"
 	SegmentsDir = "segments/"
 	BackupsDir  = "backups/"
+	TransitDir  = "transit/"
 )
 
 const (

@@ -34,7 +34,7 @@ func clampDuration(n int64, unit time.Duration) time.Duration {
 var brokerRows = byName(generalRows, idleRows, listenerRows, controllerRows, securityRows, accessRows, tokenRows, providerRows,
 	brokerGroupRows, brokerShareRows, brokerStreamsRows, tieringRows, remoteFetchRows, backupRows, retiredRows,
 	autopilotRows, cordonRows, deadLetterRows, tableRows, ruleRows, noEffectRows(noEffect),
-	noEffectRows(securityNoEffect), registryRows, diskRows)
+	noEffectRows(securityNoEffect), registryRows, diskRows, rackRows)
 
 // generalRows are the broker configs that have no table of their subject.
 var generalRows = []row{

@@ -17,7 +17,7 @@ func Sensitive(name string) bool {
 var harmlessText = []string{"advertised.listeners", "authorizer.class.name", "broker.rack", "cleanup.policy", "compression.type",
 	"controller.listener.names", "inter.broker.listener.name", "listener.security.protocol.map", "listeners", "log.cleanup.policy",
 	"log.message.timestamp.type", "message.timestamp.type", "process.roles", "sasl.enabled.mechanisms", "ssl.client.auth",
-	"autopilot.mode", PreferredLeaderRacks, ValidationLevel, ValidationMode}
+	"autopilot.mode", PreferredLeaderRacks, ValidationLevel, ValidationMode, ClientRacksName, ObjectStoreReplication}
 
 // Harmless reports whether the value of a broker or topic config is known to be no secret. Free text is not: a URL, a
 // rule or a path may hold one.

@@ -34,6 +34,7 @@ type Topic struct {
 	Tier                   TopicTier
 	Validation             Validation
 	Table                  TopicTable
+	StoreReplication       StoreReplication
 
 	leaderRacks string // separated by commas, so that Topic stays comparable
 }
@@ -111,10 +112,11 @@ type Broker struct {
 	CleanerBuffer             int64         // memory for the keys of a compaction, in bytes
 	LeaderThrottle            int64         // bytes per second that leaders send to throttled replicas
 	FollowerThrottle          int64         // bytes per second that throttled replicas receive
-	RackAwareReads            bool          // consumers that name a rack are sent to an in-sync replica there (KIP-392)
-	TelemetryMaxBytes         int           // limit of a client's pushed metrics, in bytes
-	Memory                    int64         // node.memory.bytes; 0: not set
-	ExporterMetrics           bool          // metrics.kafka.exporter.enable
+	ClientRacks               ClientRacks
+	RackAwareReads            bool  // consumers that name a rack are sent to an in-sync replica there (KIP-392)
+	TelemetryMaxBytes         int   // limit of a client's pushed metrics, in bytes
+	Memory                    int64 // node.memory.bytes; 0: not set
+	ExporterMetrics           bool  // metrics.kafka.exporter.enable
 	Access                    Access
 	Tiering                   Tiering
 	Backup                    Backup
