@@ -55,6 +55,7 @@ type Client struct {
 	shares   shareSessions
 	topics   topicConfigs
 	schemas  schemaChecks
+	mapped   rackLookup
 	cold     int64 // bytes charged to Shared.coldBytes for unfinished fetches
 	// recompressed is the client's part of Shared.recompressed. Replicas decrease it.
 	recompressed atomic.Int64
