@@ -20,6 +20,7 @@ import (
 	"chronik/actors/node/health"
 	"chronik/actors/node/metric"
 	"chronik/actors/node/replicaload"
+	"chronik/actors/node/traffic"
 	"chronik/protocol/config"
 	"chronik/protocol/kerror"
 	"chronik/wal"
@@ -109,6 +110,8 @@ type Node struct {
 	Tasks background.Tasks
 	// Loads is what the autopilot is told about replicas. It is nil on a standalone node.
 	Loads *replicaload.Changes
+	// Traffic counts the bytes between racks. It is nil on a node without a rack.
+	Traffic *traffic.Counters
 	// Tiered is what the leaders of tiered partitions share.
 	Tiered health.Tiered
 	// Rounds is twice the number of rounds of the log that have ended, plus one while any is under way. If

@@ -71,7 +71,7 @@ func TestTopicSeriesAreBounded(t *testing.T) {
 	}
 	publish(topics)
 	for _, x := range topics {
-		m.of(view, x).received.add(3, 100)
+		m.Of(view, x).received.add(3, 100)
 	}
 	expect("t0", 3, true)
 	expect(metric.OtherTopics, 6, true)
@@ -79,7 +79,7 @@ func TestTopicSeriesAreBounded(t *testing.T) {
 	publish(topics[1:])
 	expect("t0", 3, false)
 	last := topics[len(topics)-1]
-	m.of(view, last).received.add(5, 100) // takes the place of the deleted topic
+	m.Of(view, last).received.add(5, 100) // takes the place of the deleted topic
 	expect(last.Name, 5, true)
 	expect(metric.OtherTopics, 6, true)
 }

@@ -2,87 +2,41 @@ package api
 
 import (
 	"io"
-	"maps"
 	"sync/atomic"
 
 	"chronik/actors/cluster"
 	"chronik/actors/node/metric"
+	"chronik/actors/node/traffic"
 	"chronik/protocol/kafka"
 )
 
-// topicMetrics counts traffic by topic. The first metric.MaxTopics topics with traffic get counters of their own
-// until they are deleted, and the others share one set. It is safe for concurrent use.
-type topicMetrics struct {
-	table atomic.Pointer[topicTable]
-	other topicTraffic
-}
+// topicMetrics counts traffic by topic. It is safe for concurrent use.
+type topicMetrics struct{ traffic.Table[topicTraffic] }
 
-// topicTable is immutable, and replaced when a topic is added.
-type topicTable struct {
-	topics map[kafka.TopicID]*topicTraffic
-	view   *cluster.View
-	pruned *cluster.Image // the image for which deleted topics were last removed
-}
+type topicTraffic struct{ received, sent volume }
 
-type topicTraffic struct {
-	name           string
-	received, sent traffic
-}
+type volume struct{ records, bytes atomic.Int64 }
 
-type traffic struct{ records, bytes atomic.Int64 }
-
-func (t *traffic) add(records, bytes int) {
-	t.records.Add(int64(records))
-	t.bytes.Add(int64(bytes))
-}
-
-// of returns the counters of a topic.
-func (m *topicMetrics) of(view *cluster.View, topic *cluster.Topic) *topicTraffic {
-	for {
-		old := m.table.Load()
-		var topics map[kafka.TopicID]*topicTraffic
-		if old != nil {
-			topics = old.topics
-		}
-		if t := topics[topic.ID]; t != nil {
-			return t
-		}
-		im := view.Image()
-		if len(topics) >= metric.MaxTopics && old.pruned == im {
-			return &m.other
-		}
-		next := &topicTable{topics: make(map[kafka.TopicID]*topicTraffic, len(topics)+1), view: view, pruned: im}
-		maps.Copy(next.topics, topics)
-		maps.DeleteFunc(next.topics, func(id kafka.TopicID, _ *topicTraffic) bool { return im.ByID[id] == nil })
-		if len(next.topics) < metric.MaxTopics {
-			next.topics[topic.ID] = &topicTraffic{name: topic.Name}
-		}
-		m.table.CompareAndSwap(old, next)
-	}
+func (v *volume) add(records, bytes int) {
+	v.records.Add(int64(records))
+	v.bytes.Add(int64(bytes))
 }
 
 // receivedBytes returns the bytes produced to a topic. Without a counter it has had none, unless topics share one.
 func (m *topicMetrics) receivedBytes(id kafka.TopicID) (bytes int64, known bool) {
-	if table := m.table.Load(); table != nil && table.topics[id] != nil {
-		return table.topics[id].received.bytes.Load(), true
+	if t := m.Find(id); t != nil {
+		return t.received.bytes.Load(), true
 	}
-	return 0, m.other.received.bytes.Load() == 0
+	return 0, m.Other.received.bytes.Load() == 0
 }
 
 // write prints the counters of all topics. It runs on the goroutine of an HTTP request.
 func (m *topicMetrics) write(w io.Writer) {
-	table := m.table.Load()
-	if table == nil {
-		return
+	for topic, t := range m.All() {
+		t.write(w, topic.Name)
 	}
-	im := table.view.Image()
-	for id, t := range table.topics {
-		if im.ByID[id] != nil {
-			t.write(w, t.name)
-		}
-	}
-	if m.other.received.bytes.Load()+m.other.sent.bytes.Load() > 0 {
-		m.other.write(w, metric.OtherTopics)
+	if m.Other.received.bytes.Load()+m.Other.sent.bytes.Load() > 0 {
+		m.Other.write(w, metric.OtherTopics)
 	}
 }
 
@@ -98,7 +52,7 @@ func (c *Call) countReceived(topic *cluster.Topic, records, bytes int) {
 	s := c.Client.Shared
 	s.recordsIn.Add(records)
 	s.recordBytesIn.Add(bytes)
-	s.topics.of(c.View(), topic).received.add(records, bytes)
+	s.topics.Of(c.View(), topic).received.add(records, bytes)
 }
 
 // countSent counts the records of one partition in a response. part may be nil if there are none.
@@ -114,6 +68,6 @@ func (c *Call) countSent(im *cluster.Image, part *cluster.Partition, records, by
 	}
 	c.Client.Node.Loads.AddTraffic(part.Group, bytes)
 	if topic := im.ByGroup[part.Group].Topic; topic != nil {
-		s.topics.of(c.View(), topic).sent.add(records, bytes)
+		s.topics.Of(c.View(), topic).sent.add(records, bytes)
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"chronik/actors/metadata"
 	"chronik/actors/node/budget"
 	"chronik/actors/node/replicaload"
+	"chronik/actors/node/traffic"
 	"chronik/actors/registry"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -289,6 +290,10 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 	node.Release = o.Release
 	if o.Settings.Mode == config.RaftCluster {
 		node.Loads = &replicaload.Changes{}
+	}
+	node.Traffic = traffic.New(o.Settings.Rack, node.View)
+	if node.Traffic != nil {
+		node.Metrics.RegisterMetricsWriter(node.Traffic.WriteMetrics)
 	}
 	b.assemble()
 	var err error

@@ -10,4 +10,5 @@
 //	metric       the catalog of metrics, and their page
 //	recent       bounded tables of what producers recently did wrong, by topic
 //	replicaload  sizes and traffic of replicas, for the autopilot
+//	traffic      bytes between racks, by kind and topic
 package node

@@ -82,6 +82,7 @@
 //	mesh.go       what the links of a node share
 //	relay.go      the ends of a session
 //	forward.go    the node between them
+//	traffic.go    the count of bytes between racks
 //	shape.go      injected faults
 //
 // Prefer a call to a new one-way message. That needs a kind in frame.go, a case in Receive (link.go), which sends

@@ -6,7 +6,9 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"chronik/actors/node/traffic"
 	"chronik/protocol/kafka"
+	"chronik/wal"
 )
 
 // The operations of a relayed session.
@@ -105,6 +107,7 @@ func (l *Link) carry(ctx actor.Context, m *outbound) {
 		if !ours {
 			l.noteTransit(m.from, &m.packet)
 			l.o.Mesh.Forwarded.Add(uint64(sizeOf(m.payload)))
+			l.countCrossing(traffic.Control, wal.MetaGroup, int(sizeOf(m.payload)))
 		}
 		frame := m.encode()
 		n := sizeOf(frame)

@@ -173,7 +173,7 @@ func (l *Link) Receive(ctx actor.Context) {
 	case *message.SegmentRequest:
 		l.send([][]byte{encodeJSON(kindSegmentRequest, m)})
 	case *message.SegmentChunk:
-		l.sendAs(bulk, encodeChunk(m))
+		l.sendChunk(m)
 	case *Request:
 		l.serve(ctx, m)
 	case *message.Tick:
@@ -410,14 +410,14 @@ func (l *Link) flush(ctx actor.Context) {
 			if ahead == nil {
 				ahead = newRaftEncoder()
 			}
-			ahead.message(m.Group, m.Msg)
+			l.encodeCounted(ahead, m)
 			continue
 		}
 		if len(m.Msg.Entries) > 0 && l.full(e.len()) {
 			l.dropped(ctx, m)
 			continue
 		}
-		e.message(m.Group, m.Msg)
+		l.encodeCounted(e, m)
 		if e.len() > maxBatch {
 			l.send(e.finish())
 			e = newRaftEncoder()

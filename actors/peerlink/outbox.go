@@ -154,6 +154,7 @@ func (l *Link) discard() {
 func (l *Link) transmit(frame [][]byte) {
 	o, n := l.outbox, sizeOf(frame)
 	o.flight.Add(n)
+	l.countControl(frame, n)
 	l.sent = l.now()
 	if l.relay.up {
 		l.sendRelayed(opData, frame)

@@ -137,6 +137,9 @@ var catalog = []section{
 		{"chronik_nodes_unreachable", Gauge, "", "Members that this node reaches neither directly nor through another."},
 		{"chronik_peer_round_trip_seconds", Gauge, "", "Median round trip of the direct links to other nodes."},
 		{"chronik_peer_relayed_bytes_total", Counter, "", "Bytes passed on between nodes whose link is cut."},
+		{"chronik_rack_crossed_bytes_total", Counter, "kind, topic", "Bytes exchanged with clients in other racks, or sent to nodes there."},
+		{"chronik_rack_unknown_bytes_total", Counter, "kind, topic", "Bytes of clients and nodes whose rack is unknown."},
+		{"chronik_rack_saved_bytes_total", Counter, "topic", "Bytes sent to other racks through the object store."},
 		{"chronik_metadata_has_leader", Gauge, "", "1 if this node can reach a metadata leader, otherwise 0."},
 	}},
 	{"Storage", []family{

@@ -29,7 +29,7 @@ var freeFiles = []string{"actors/mailbox.go", "actors/system.go", "actors/warm_d
 	"actors/node/background/scheduler.go", "actors/node/budget/pool.go", "actors/node/budget/prefix.go",
 	"actors/node/divergence/divergence.go",
 	"actors/node/background/tasks.go", "actors/node/health/condition.go", "actors/node/health/transactions.go",
-	"actors/node/replicaload/replicaload.go",
+	"actors/node/replicaload/replicaload.go", "actors/node/traffic/counters.go",
 	"actors/api/fetch_activity.go", "actors/api/no_leader.go", "actors/api/produce_problems.go",
 	"actors/broker/peers.go", "actors/cluster/view.go", "actors/peerlink/mesh.go", "actors/registry/cache.go",
 	"wal/recycle.go", "wal/segment/cache.go", "wal/segment/catalog.go", "wal/segment/mappings.go", "wal/segment/streams.go"}
