@@ -72,6 +72,7 @@
 //
 //   - actors/mailbox.go, actors/system.go and actors/warm_dispatcher.go: the mailbox lock, the dispatchers
 //   - actors/node/replicaload/replicaload.go: the locks of the replicas' sizes and traffic, until the autopilot takes them
+//   - actors/node/traffic/counters.go: the lock of the bytes by partition, which only reports read
 //   - actors/node/health/condition.go: the lock of the faults that actors report, which no decision reads
 //   - actors/node/health/transactions.go: the lock of the replicas' oldest open transactions, which only reports read
 //   - actors/node/budget/pool.go: the lock of the counters by user
