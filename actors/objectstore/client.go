@@ -33,6 +33,7 @@ func (o Operation) String() string { return [...]string{"put", "get", "stat", "l
 type Outcome struct {
 	Operation Operation
 	Own       bool  // on the node's own prefix
+	Transit   bool  // for a key in TransitDir
 	Bytes     int64 // of the object or range, if it succeeded
 	Err       error
 }
@@ -206,7 +207,7 @@ func (g *guarded) do(ctx context.Context, op Operation, key string, request func
 	}
 	if g.client != nil && !errors.Is(err, context.Canceled) {
 		if observer := g.client.observer.Load(); observer != nil {
-			(*observer)(Outcome{Operation: op, Own: g.own, Bytes: bytes, Err: err})
+			(*observer)(Outcome{Operation: op, Own: g.own, Transit: IsTransit(key), Bytes: bytes, Err: err})
 		}
 	}
 	return err

@@ -17,6 +17,9 @@ const (
 	TransitDir  = "transit/"
 )
 
+// IsTransit reports whether a key is in TransitDir. Such an object lives for seconds, and losing it loses nothing.
+func IsTransit(key string) bool { return strings.HasPrefix(key, TransitDir) }
+
 const (
 	// UnknownSize is the size of a Put whose length is not known in advance.
 	UnknownSize = -1
@@ -40,7 +43,7 @@ type Store interface {
 	// List returns the first objects whose keys begin with prefix and are greater than after, in key order. after must
 	// not be the name of a directory, since SeaweedFS then skips the keys in it.
 	List(ctx context.Context, prefix, after string) (Page, error)
-	// Delete also succeeds if there is no such object.
+	// Delete also succeeds if there is no such object. For a transit key it deletes all versions, or fails.
 	Delete(ctx context.Context, key string) error
 }
 

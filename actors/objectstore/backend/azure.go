@@ -183,8 +183,16 @@ func (s *azureStore) Delete(ctx context.Context, key string) error {
 	if err := objectstore.CheckKey(key); err != nil {
 		return err
 	}
+	if objectstore.IsTransit(key) {
+		return s.deleteTransit(ctx, key)
+	}
+	return s.remove(ctx, key, s.blob(key))
+}
+
+// remove deletes target, which is the blob at key or one of its versions, if it exists.
+func (s *azureStore) remove(ctx context.Context, key string, target *blockblob.Client) error {
 	err := s.request(ctx, objectstore.OpDelete, key, 0, func(ctx context.Context) error {
-		_, err := s.blob(key).Delete(ctx, nil)
+		_, err := target.Delete(ctx, nil)
 		return err
 	})
 	if errors.Is(err, objectstore.ErrNotFound) {

@@ -91,6 +91,17 @@ func (s *requester) request(ctx context.Context, op objectstore.Operation, key s
 	}
 }
 
+// isRefusal reports whether a request has failed for a reason that only an operator can remove.
+func isRefusal(err error) bool {
+	return errors.Is(err, objectstore.ErrDenied) || errors.Is(err, objectstore.ErrMisconfigured)
+}
+
+// versionsKept replaces the general advice of a refusal to delete a version of a transit object.
+func versionsKept(refusal error, advice string) error {
+	problem, _ := objectstore.SplitAdvice(refusal, "")
+	return fmt.Errorf("%w: cannot delete object versions (%s); %s", objectstore.ErrDenied, problem, advice)
+}
+
 // transient reports whether a status is that of an outage or of throttling.
 func transient(status int) bool {
 	return (status >= 500 && status != http.StatusNotImplemented) || status == http.StatusTooManyRequests ||

@@ -26,7 +26,7 @@ type s3Store struct {
 	endpoint       string
 	public         objectstore.Endpoint
 	keys           *provider
-	keepsVersions  atomic.Bool // the server has refused to delete an object version
+	keepsVersions  atomic.Bool // the server has refused to delete a version of a claim
 }
 
 // addressingStyles has the values of AWS_S3_ADDRESSING_STYLE.
@@ -156,9 +156,12 @@ func (s *s3Store) Delete(ctx context.Context, key string) error {
 		return err
 	}
 	var err error
-	if objectstore.IsClaim(key) && !s.keepsVersions.Load() {
+	switch {
+	case objectstore.IsTransit(key):
+		err = s.deleteTransit(ctx, key)
+	case objectstore.IsClaim(key) && !s.keepsVersions.Load():
 		err = s.deleteClaim(ctx, key)
-	} else {
+	default:
 		err = s.remove(ctx, key, "")
 	}
 	if errors.Is(err, objectstore.ErrNotFound) {

@@ -34,7 +34,7 @@ func (b *versionedBucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func TestOnlyClaimsAreDeletedByVersion(t *testing.T) {
+func TestClaimsAreDeletedByVersionAndDataAreNot(t *testing.T) {
 	t.Parallel()
 	for want, b := range map[string]*versionedBucket{
 		"[version=v1 version=v1 version= version=]":             {version: "v1"},

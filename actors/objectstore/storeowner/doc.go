@@ -18,7 +18,8 @@
 //  3. A marker that was proposed is not deleted before another is recorded, and no marker's id is used twice.
 //  4. A problem is logged when it begins, when its kind changes and when it has ended, however many requests fail.
 //  5. A write begins only after a listing, at most listingLasts old, that has no rival's claim and, from feature
-//     level 4 on, a claim that was committed after the process started.
+//     level 4 on, a claim that was committed after the process started. For a transit object, the last
+//     listing may have any age.
 //  6. A claim is committed before it is stored, and deleted only after a later one is listed. So no crash fences a
 //     cluster, and an outdated copy always finds a claim that it does not know.
 //  7. A new owner lets nothing expire until a running copy has had two checks to leave its notice.

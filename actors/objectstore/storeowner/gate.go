@@ -86,6 +86,10 @@ func (g *gate) refusal() error {
 
 // Admit implements objectstore.Fence.
 func (g *gate) Admit(ctx context.Context, op objectstore.Operation, key string) error {
+	transit := objectstore.IsTransit(key)
+	if transit && g.last.Load() != nil { // no copy can need or overwrite such an object, so any admission is recent enough
+		return g.refusal()
+	}
 	for try := range admitTries {
 		if err := g.refusal(); err != nil {
 			return err
@@ -96,7 +100,7 @@ func (g *gate) Admit(ctx context.Context, op objectstore.Operation, key string) 
 			return err
 		case seen == nil:
 			g.doubted.Store(true)
-		case seen.copies && op == objectstore.OpDelete && !strings.HasPrefix(key, restorepoint.PendingDir):
+		case seen.copies && op == objectstore.OpDelete && !transit && !strings.HasPrefix(key, restorepoint.PendingDir):
 			return errCopies
 		default:
 			return nil

@@ -73,7 +73,8 @@ func newReporter(node *actors.Node, g *gate) *reporter {
 		if objectstore.Retriable(o.Err) {
 			failed[o.Operation].Inc()
 		}
-		if o.Own {
+		// Transit has its own condition. Its frequent requests would hide the failures of others, or flap the report.
+		if o.Own && !o.Transit {
 			r.observe(o)
 		}
 	})
