@@ -185,7 +185,8 @@ func (d *decider) createTopic(t *message.CreateTopic) message.TopicResult {
 		return fail(kerror.UnsupportedVersion, "%s", err)
 	}
 	if err := cmp.Or(config.ValidateTiering(nil, t.Configs, d.broker), d.checkTable(nil, t.Configs),
-		d.im.CheckTableName(t.Name, t.Configs, t.Table), checkInternal(t.Internal, t.Configs)); err != nil {
+		d.im.CheckTableName(t.Name, t.Configs, t.Table), checkInternal(t.Internal, t.Configs),
+		d.checkStoreReplication(nil, t.Configs)); err != nil {
 		return fail(kerror.InvalidConfig, "%s", err)
 	}
 	if len(t.Assignments) > 0 {

@@ -124,7 +124,7 @@ func (d *decider) validateConfigs(r *message.AlterResource, old, next map[string
 	switch r.Type {
 	case resourceTopic:
 		return cmp.Or(config.ValidateTopic(next, d.broker), d.validateTiering(old, next), d.im.CheckTableName(r.Name, next, nil),
-			checkSchemasKept(d.im.Topics[r.Name], next), checkMirrorConfigs(d.im.Topics[r.Name], next),
+			checkSchemasKept(d.im.Topics[r.Name], next), checkMirrorConfigs(d.im.Topics[r.Name], next), d.checkStoreReplication(old, next),
 			d.checkTable(d.im.Topics[r.Name], next), checkInternal(d.im.Topics[r.Name] != nil && d.im.Topics[r.Name].Internal, next))
 	case resourceGroup:
 		return config.ValidateGroup(next, d.broker)
