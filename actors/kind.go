@@ -46,6 +46,7 @@ const (
 	KindCopyQueue
 	KindCopyServer
 	KindCopyReader // a node runs several
+	KindTransit
 	kindCount
 )
 
@@ -105,6 +106,7 @@ var kindTable = [kindCount]struct {
 	KindCopyQueue:        {"copy-queue", poolHub},
 	KindCopyServer:       {"copy-server", poolHub},
 	KindCopyReader:       {"copy-reader", dedicated},
+	KindTransit:          {"transit", poolHub},
 }
 
 func (k Kind) String() string { return kindTable[k].name }

@@ -114,6 +114,8 @@ type Node struct {
 	Traffic *traffic.Counters
 	// Tiered is what the leaders of tiered partitions share.
 	Tiered health.Tiered
+	// MinTransitRate is transit.Sizes.PartitionRate. It is set before any replica starts.
+	MinTransitRate int64
 	// Rounds is twice the number of rounds of the log that have ended, plus one while any is under way. If
 	// it is odd and does not change, the disk does not answer.
 	Rounds atomic.Uint64

@@ -17,6 +17,10 @@ import (
 // Beyond it proposals are dropped.
 const MaxUncommitted = 64 << 20
 
+// maxInflight is how many appends a follower may have unacknowledged. Through the object store, each takes about half a
+// second. Raft allocates the window as it fills.
+const maxInflight = 4096
+
 // Config of one replica of a group.
 type Config struct {
 	ID             wal.ReplicaID
@@ -109,7 +113,7 @@ func (n *Node) start(applied wal.Index) error {
 	c, st := &n.config, n.st
 	rn, err := raft.NewRawNode(&raft.Config{
 		ID: uint64(c.ID), ElectionTick: c.ElectionTicks, HeartbeatTick: c.HeartbeatTicks, Storage: st, Applied: uint64(applied),
-		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 128, MaxInflightBytes: 16 << 20, MaxCommittedSizePerReady: maxCommitted,
+		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: maxInflight, MaxInflightBytes: 16 << 20, MaxCommittedSizePerReady: maxCommitted,
 		MaxUncommittedEntriesSize: MaxUncommitted, PreVote: true, CheckQuorum: true, AsyncStorageWrites: true,
 		DisableProposalForwarding: true, StepDownOnRemoval: true, Logger: logger{c.Name},
 	})
@@ -398,6 +402,8 @@ type Peer struct {
 	Active       bool
 	Learner      bool
 	Snapshotting bool
+	// Streaming is Raft's replicate state. WindowFull is set if the next append has to wait for a response.
+	Streaming, WindowFull bool
 }
 
 // Peers lists the replicas by id, including this one. The values are valid only on the leader.
@@ -407,7 +413,8 @@ func (n *Node) Peers() []Peer {
 	}
 	ps := make([]Peer, 0, len(n.st.conf.GetVoters())+len(n.st.conf.GetLearners()))
 	n.rn.WithProgress(func(id uint64, t raft.ProgressType, pr tracker.Progress) {
-		ps = append(ps, Peer{wal.ReplicaID(id), wal.Index(pr.Match), pr.RecentActive && !slices.Contains(n.silent, id) || id == uint64(n.id), t == raft.ProgressTypeLearner, pr.State == tracker.StateSnapshot})
+		ps = append(ps, Peer{wal.ReplicaID(id), wal.Index(pr.Match), pr.RecentActive && !slices.Contains(n.silent, id) || id == uint64(n.id), t == raft.ProgressTypeLearner, pr.State == tracker.StateSnapshot,
+			pr.State == tracker.StateReplicate, pr.MsgAppFlowPaused})
 	})
 	return ps
 }

@@ -116,7 +116,7 @@ func (n *Node) members() []Peer {
 	peers := make([]Peer, 0, len(ids))
 	for _, id := range slices.Compact(ids) {
 		peers = append(peers, Peer{ID: wal.ReplicaID(id), Match: n.st.last(), Active: !slices.Contains(n.silent, id),
-			Learner: slices.Contains(c.GetLearners(), id)})
+			Learner: slices.Contains(c.GetLearners(), id), Streaming: !slices.Contains(n.silent, id)})
 	}
 	return peers
 }

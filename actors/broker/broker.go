@@ -24,6 +24,7 @@ import (
 	"chronik/actors/objectstore/restore"
 	"chronik/actors/objectstore/storeowner"
 	"chronik/actors/peerlink"
+	"chronik/actors/peerlink/transit"
 	"chronik/actors/producerid"
 	"chronik/actors/registry"
 	"chronik/actors/registry/validation"
@@ -245,6 +246,9 @@ func (b *Broker) started(ctx actor.Context) {
 	b.startBackups(ctx)
 	n.Autopilot = ctx.Spawn(p(actors.KindAutopilot, autopilot.New(n)))
 	n.ClusterLinks = ctx.Spawn(p(actors.KindClusterLink, link.New(n)))
+	if b.peers.raftListener != nil {
+		b.peers.transit = transit.Start(ctx, n, b.o.Transit)
+	}
 	b.peers.startPeers(ctx, b.identity.snapshot)
 	if b.identity.snapshot != nil {
 		b.startMetadata(ctx)

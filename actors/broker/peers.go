@@ -17,6 +17,7 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/metadata"
 	"chronik/actors/peerlink"
+	"chronik/actors/peerlink/transit"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -39,6 +40,7 @@ type peers struct {
 	security     *peerlink.Security
 	lockout      lockout
 	mesh         peerlink.Mesh
+	transit      *transit.Service
 	byID         map[kafka.NodeID]*peer
 	linkPIDs     sync.Map            // wal.ReplicaID -> *actor.PID; for Node.Link
 	rows         []message.GossipRow // to be sent
@@ -180,7 +182,7 @@ func (ps *peers) ensureLink(ctx actor.Context, id kafka.NodeID, addr string) {
 		p.registered = registered
 		ps.node.View.SetOnline(id, false)
 	}
-	o := peerlink.Options{Node: ps.node, Peer: id, Secret: ps.secret, Security: ps.security, Mesh: &ps.mesh,
+	o := peerlink.Options{Node: ps.node, Peer: id, Secret: ps.secret, Security: ps.security, Mesh: &ps.mesh, Transit: ps.transit,
 		Addr: p.next, Self: func() peerlink.Hello { return *ps.hello() },
 		Check: func(h *peerlink.Hello, expected kafka.NodeID) string {
 			return checkPeer(ps.hello(), h, expected, ps.node.View.Image())

@@ -21,6 +21,7 @@ import (
 	"chronik/actors/node/budget"
 	"chronik/actors/node/replicaload"
 	"chronik/actors/node/traffic"
+	"chronik/actors/peerlink/transit"
 	"chronik/actors/registry"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -51,6 +52,8 @@ type Options struct {
 	SnapshotEvery         int
 	// TableFileBytes overrides the size of the data files of tables.
 	TableFileBytes int64
+	// Transit overrides the thresholds of replication through the object store.
+	Transit transit.Sizes
 	// Probe is handed to all actors; see actors.Node.
 	Probe func(event any)
 	// Restart, if set, ends the node as a crash would and starts it again. It returns only if it fails.

@@ -257,6 +257,7 @@ type ProducerInfo struct {
 type RaftMessage struct {
 	Group wal.GroupID
 	Msg   *raftpb.Message
+	Route Route
 	lease *FrameLease // set while the entries point into a received frame
 }
 

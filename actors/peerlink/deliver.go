@@ -23,6 +23,8 @@ func (l *Link) deliver(ctx actor.Context, kind byte, body []byte) error {
 		return l.pinged(ctx, body)
 	case kindRaft:
 		return l.raft(ctx, body, nil)
+	case kindOffer, kindReceipt:
+		return l.throughStore().receive(kind, body)
 	case kindGossip:
 		m, err := decodeGossip(body)
 		if err != nil {
@@ -79,15 +81,23 @@ func (l *Link) raft(ctx actor.Context, body []byte, lease *message.FrameLease) e
 	if err != nil {
 		return err
 	}
-	self := l.o.Node.Self()
 	for _, m := range ms {
-		if wal.ReplicaID(m.Msg.GetFrom()).Registration() != l.peer().Replica || wal.ReplicaID(m.Msg.GetTo()).Registration() != self || self == 0 || l.peer().Replica == 0 {
-			return errMalformed
+		if err := l.pass(ctx, m, lease); err != nil {
+			return err
 		}
-		if to := l.local(m.Group); to != nil {
-			lease.Lend(m)
-			ctx.Send(to, m)
-		}
+	}
+	return nil
+}
+
+// pass sends a message to its group, unless it is not from the peer to this node.
+func (l *Link) pass(ctx actor.Context, m *message.RaftMessage, lease *message.FrameLease) error {
+	self := l.o.Node.Self()
+	if wal.ReplicaID(m.Msg.GetFrom()).Registration() != l.peer().Replica || wal.ReplicaID(m.Msg.GetTo()).Registration() != self || self == 0 || l.peer().Replica == 0 {
+		return errMalformed
+	}
+	if to := l.local(m.Group); to != nil {
+		lease.Lend(m)
+		ctx.Send(to, m)
 	}
 	return nil
 }

@@ -46,7 +46,8 @@
 //
 //  2. A frame that cannot be decoded changes nothing and closes the link.
 //
-//  3. Sending never blocks. Only a congested link reorders: heartbeats and votes go first, segment chunks last.
+//  3. Sending never blocks. A congested link reorders: heartbeats and votes go first, segment chunks last. Other messages
+//     also overtake appends that go through the object store (package transit).
 //     Beyond Budget.PeerQueues for the node, or half of it for the link, entries are dropped and their groups are told
 //     (LinkDropped), so that Raft probes instead of streaming.
 //
@@ -83,6 +84,7 @@
 //	relay.go      the ends of a session
 //	forward.go    the node between them
 //	traffic.go    the count of bytes between racks
+//	transit.go    appends through the object store
 //	shape.go      injected faults
 //
 // Prefer a call to a new one-way message. That needs a kind in frame.go, a case in Receive (link.go), which sends

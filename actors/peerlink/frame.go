@@ -34,6 +34,8 @@ const (
 	kindRelay
 	kindAutopilot
 	kindRegistry
+	kindOffer
+	kindReceipt
 )
 
 // maxFrame is the largest frame that a peer may send, in bytes. Batches of Raft messages are much smaller.

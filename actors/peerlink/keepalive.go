@@ -48,6 +48,9 @@ func (l *Link) tick(ctx actor.Context) {
 	}
 	l.tickRelay(ctx, now)
 	l.calls.sweep(now)
+	if l.store != nil {
+		l.store.sender.Tick()
+	}
 	if own := l.o.Mesh.Own.Load(); own != nil && now >= l.probe.next && l.meshed() {
 		l.sendAs(urgent, [][]byte{l.probe.encode(now, own)})
 	}

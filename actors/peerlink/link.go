@@ -11,6 +11,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/ask"
 	"chronik/actors/message"
+	"chronik/actors/peerlink/transit"
 	"chronik/protocol/kafka"
 	"chronik/wal"
 )
@@ -36,6 +37,8 @@ type Options struct {
 	Secret string
 	// Mesh is shared by the links of a node. Without it, the link is alone.
 	Mesh *Mesh
+	// Transit carries appends through the object store.
+	Transit *transit.Service
 	// Security encrypts the link. It is nil without a secret.
 	Security *Security
 	// Guesses returns where else the peer may be. It may be nil.
@@ -89,6 +92,7 @@ type Link struct {
 	out    []*message.RaftMessage
 	queued bool
 	outbox *outbox
+	store  *storePath // nil until it is needed
 	random *rand.Rand
 
 	self *actor.PID
@@ -389,6 +393,9 @@ func (l *Link) queue(ctx actor.Context, m *message.RaftMessage) {
 		return
 	}
 	l.out = append(l.out, m)
+	if m.Route != message.RouteDirect {
+		l.throughStore()
+	}
 	if !l.queued {
 		l.queued = true
 		ctx.Send(ctx.Self(), flushMessage)
@@ -400,6 +407,9 @@ func (l *Link) flush(ctx actor.Context) {
 	if !l.connected() {
 		l.out = nil
 		return
+	}
+	if l.store != nil {
+		l.out = l.store.sender.Divert(l.out)
 	}
 	e := l.newEncoder()
 	var ahead *raftEncoder

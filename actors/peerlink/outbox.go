@@ -149,6 +149,7 @@ func (l *Link) discard() {
 	l.o.Node.Usage.CopiesUnsent.Update(&l.outbox.charged, 0)
 	l.o.Mesh.waiting.Add(-l.outbox.waiting)
 	l.out, l.outbox = nil, &outbox{}
+	l.store.reset()
 }
 
 func (l *Link) transmit(frame [][]byte) {

@@ -56,4 +56,7 @@
 //     (clock.go). They stay finite, and a lost link does not wait for them.
 //
 //  15. A follower that has agreed to it may not learn of a commit until the next append or heartbeat (lazy_commit.go).
+//
+//  16. Appends go through the object store only to voters in other racks that are in sync and not probed, and never during a
+//     change of leader or members. In the mode one, a commit waits for none of them (route.go).
 package raftgroup

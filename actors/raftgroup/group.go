@@ -111,6 +111,7 @@ type Group struct {
 	members    membership
 	rest       quiescence
 	lazy       lazyCommit
+	routes     *Routes
 	clock      electionClock
 	first      bool // its first campaign is deferred
 	revival    *cluster.Revival
@@ -219,6 +220,9 @@ func (g *Group) Propose(ctx actor.Context, data []byte) {
 	g.ctx = ctx
 	g.use()
 	g.proposed = append(g.proposed, data)
+	if g.routes != nil {
+		g.routes.earn(g.rest.usedAt, len(data))
+	}
 	g.kick()
 }
 
@@ -337,6 +341,7 @@ func (g *Group) flush() {
 			g.m.Dropped(n)
 		}
 	}
+	g.checkRoutes()
 	for g.rn.HasReady() {
 		g.ready()
 	}
@@ -428,6 +433,7 @@ func (g *Group) roleChanged() {
 	g.read = g.reads // the owner drops its reads when the role changes
 	clear(g.snapshots)
 	g.sinceWatch = 0
+	g.routes = nil
 	g.followElection(was, now)
 	if p := g.c.Node.Probe; p != nil && g.Leading() {
 		p(&actors.Elected{Group: g.c.Group, Term: now.Term, Replica: g.c.Self})

@@ -39,7 +39,7 @@ func (g *Group) send(m *pb.Message) {
 		g.addFingerprints(m)
 	}
 	g.markLazy(m)
-	g.ctx.Send(link, &message.RaftMessage{Group: g.c.Group, Msg: m})
+	g.ctx.Send(link, &message.RaftMessage{Group: g.c.Group, Msg: m, Route: g.routes.to(to)})
 }
 
 // names reports whether a configuration contains a replica, in any role.

@@ -94,6 +94,8 @@ func (v reader) plan(m *message.Fetch) (reply message.FetchReply, wait bool) {
 	case m.Nearest != 0 && v.reaches(m.Nearest, m.Offset):
 		reply.Elsewhere = true
 		return reply, false
+	case m.Nearest != 0 && v.routes.ThroughStore(m.Nearest): // a consumer that is served here would always be ahead of it
+		return v.nothingYet(m, reply)
 	case m.Offset >= limit:
 		return v.nothingYet(m, reply) // also below the log's end: records there may be committed at any moment
 	}
@@ -224,6 +226,13 @@ func (ps *parkedFetches) wake(ctx actor.Context, v reader, onlyWatches bool) {
 		}
 		return !wait
 	})
+}
+
+// redirect answers the fetches whose nearest follower has caught up with them.
+func (ps *parkedFetches) redirect(ctx actor.Context, v reader) {
+	if slices.ContainsFunc(*ps, func(f *parkedFetch) bool { return f.m.Nearest != 0 }) {
+		ps.wake(ctx, v, false)
+	}
 }
 
 func (ps *parkedFetches) expire(ctx actor.Context, v reader) {

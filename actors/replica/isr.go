@@ -8,6 +8,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/raftgroup"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -204,6 +205,18 @@ func (r *Replica) sweepInSync(ctx actor.Context) {
 		s.members = members
 		r.announce(ctx)
 	}
+}
+
+// planRoutes has a leader choose the followers that get their appends through the object store.
+func (r *Replica) planRoutes() {
+	in := raftgroup.Routing{Mode: r.cfg.StoreReplication}
+	if in.Mode != config.StoreNone {
+		in.MinInSync, in.InSync = minInSync(r.cfg, &r.log), r.isr.announced.InSync
+		if t := r.o.Node.View.Image().ByGroup[r.o.Group].Topic; t == nil || t.Internal {
+			in.Mode = config.StoreNone
+		}
+	}
+	r.g.PlanRoutes(in)
 }
 
 // announce tells the broker the leader and the in-sync replicas if they have changed.

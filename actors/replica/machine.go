@@ -132,6 +132,9 @@ func (r *Replica) Progress() {
 	if len(r.appends.waiters) > 0 && minInSync(r.cfg, &r.log) > 1 {
 		r.appends.acknowledgeReady(r.g.Context(), r.view())
 	}
+	if r.g.Routes() != nil {
+		r.parked.redirect(r.g.Context(), reader{r.view()})
+	}
 }
 
 // describe answers DescribeReplica. What was appended before is part of LogEnd: a coordinator that loads its

@@ -9,6 +9,7 @@ import (
 	"chronik/actors"
 	"chronik/actors/message"
 	"chronik/actors/node/budget"
+	"chronik/protocol/config"
 	"chronik/raftnode"
 	"chronik/wal"
 )
@@ -118,7 +119,9 @@ func (r *Replica) keepRoom() (usual, served int64) {
 	}
 	share, others := n.Budget.Kept(), n.Usage.Kept.Used()-r.flush.holdings().kept
 	usual, served = (share/4*3-others)/2, share-others
-	if !r.g.Leading() { // a follower needs kept entries only after an election, so it leaves four times as much as it takes
+	// A follower needs kept entries only after an election, so it leaves four times as much as it takes. But then it must
+	// send another follower what was still in the object store.
+	if !r.g.Leading() && r.cfg.StoreReplication == config.StoreNone {
 		usual = usual / 5 * 2
 	}
 	if r.g.Quiesced() { // without ticks it gives nothing back, so such replicas get half of the share at most

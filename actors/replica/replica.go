@@ -332,6 +332,7 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 		r.g.Late()
 	}
 	r.g.Tick(ctx, m.N)
+	r.planRoutes()
 	v := r.view()
 	r.appends.expire(ctx, v)
 	r.parked.expire(ctx, reader{v})

@@ -3,6 +3,7 @@ package replica
 import (
 	"time"
 
+	"chronik/actors/raftgroup"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -20,6 +21,7 @@ type view struct {
 	leader wal.ReplicaID // 0 if unknown
 	// lastRead is the monotonic time of the last fetch, or negative.
 	lastRead time.Duration
+	routes   *raftgroup.Routes
 
 	leading, confirmed, tooFewInSync bool
 	noQuorum                         bool // no majority of the voters is in sync
@@ -42,6 +44,7 @@ func (r *Replica) fill(v *view) *view {
 	v.cfg = r.cfg
 	v.now = r.now
 	v.lastRead = r.g.LastRead()
+	v.routes = r.g.Routes()
 	v.term, v.leader = role.Term, role.Leader
 	v.leading, v.confirmed = r.g.Leading(), r.confirmed
 	v.tooFewInSync = r.isr.tooFew(minInSync(r.cfg, &r.log), r.now)

@@ -196,6 +196,9 @@ func (b Budget) FetchCache(setting, liveHeap, heapExtent int64) int64 {
 // Transfers returns the bytes for the parallel requests of uploads, backups and restores.
 func (b Budget) Transfers() int64 { return min(b.Memory()/32, 128<<20) }
 
+// Transit returns the bytes for appends on their way through the object store: queued, uploading and downloaded.
+func (b Budget) Transit() int64 { return min(b.process()/16, 512<<20) }
+
 // Tables returns the bytes for the files of Iceberg tables that are being written or merged.
 func (b Budget) Tables() int64 { return b.Memory() / 16 }
 

@@ -13,6 +13,8 @@ type Usage struct {
 	ProducerReserve Pool
 	// CopiesUnsent counts the segment bytes that were read for peers and not yet sent.
 	CopiesUnsent Meter
+	// Transit counts the appends on their way through the object store.
+	Transit Meter
 	// LiveHeap and HeapExtent are the last measurements of env.Heap, or 0.
 	LiveHeap, HeapExtent atomic.Int64
 }

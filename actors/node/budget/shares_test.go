@@ -24,7 +24,7 @@ func TestSharesAddUp(t *testing.T) {
 			b.TransactionPartitions() + b.Configs() + b.Requests() // the last for decoding and decompression
 		background := b.Compaction() + b.LogFile() + b.LogFile()/2 + 2*b.Transfers() + 16<<20 // with rewrites, the journal and backups
 		features := 2*b.DeadLetters() + b.Schemas() + b.SchemaCache() + 3*b.SchemaRequests() + b.ValidationCopies() +
-			b.Console() + 2*b.RESTProxy() + b.RemoteCache() + b.Tables() + b.Mirrors()
+			b.Console() + 2*b.RESTProxy() + b.RemoteCache() + b.Tables() + b.Mirrors() + b.Transit()
 		percent := 100 * (faults + clients + background + features) / memory
 		t.Logf("%s: faults %d %%, all shares %d %%", Size(memory), 100*faults/memory, percent)
 		if percent > 240 {

@@ -110,6 +110,7 @@ const (
 	GroupOffsetsExpiring
 	BackupRepackDeferred
 	ReplicasMisplaced
+	ReplicationDirect
 	kindCount
 )
 
@@ -222,6 +223,7 @@ var kinds = [kindCount]KindInfo{
 	CredentialsStale:  {"credentials_stale", "object-store", Warning, "The object store's credentials still work, but cannot be renewed or expire soon."},
 	ObjectUnexplained: {"object_unexplained", "object-store", Warning, "Objects that the cluster cannot explain are kept."},
 	UploadFailing:     {"upload_failing", "object-store", Warning, "Segments cannot be uploaded, and stay on disk."},
+	ReplicationDirect: {"replication_direct", "object-store", Warning, "Appends cross racks directly despite object.store.replication, which costs money."},
 	SweepBlocked:      {"sweep_blocked", "object-store", Warning, "Expired objects cannot be deleted."},
 
 	BackupOverdue:      {"backup_overdue", "backup", Warning, "A scheduled restore point is late, or the store does not serve a point, as when it is archived."},

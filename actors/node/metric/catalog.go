@@ -279,6 +279,11 @@ var catalog = []section{
 		{"chronik_object_store_errors_total", Counter, "operation",
 			"Requests that failed after their retries. A missing object is not an error."},
 		{"chronik_object_store_bytes_total", Counter, "operation", "Bytes uploaded (put) and downloaded (get)."},
+		{"chronik_transit_bytes_total", Counter, "", "Bytes of appends that followers have received through the object store."},
+		{"chronik_transit_direct_bytes_total", Counter, "cause",
+			"Bytes of appends that object.store.replication selects, but that were sent directly."},
+		{"chronik_transit_fallbacks_total", Counter, "cause", "Times that a partition or a peer connection stopped using the object store."},
+		{"chronik_transit_memory_bytes", Gauge, "", "Memory of appends on their way through the object store."},
 	}},
 	{"Cluster links", []family{
 		{"chronik_link_up", Gauge, "link", "0 if the source cannot be used. The metadata leader reports these series."},

@@ -1,0 +1,208 @@
+package transit
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"chronik/actors/ask"
+	"chronik/actors/message"
+	"chronik/actors/objectstore"
+)
+
+const (
+	// An object is uploaded gatherFor after its first append, or when the next one would exceed maxObject. That is below
+	// the size of a multipart upload, whose parts could outlive a crash.
+	gatherFor = 250 * time.Millisecond
+	maxObject = 4 << 20
+	// maxAppend limits the entries of one append.
+	maxAppend = maxObject - 64<<10
+	// creditObjects is for how many objects of the minimum size earlier large ones may pay.
+	creditObjects = 8
+
+	// deleteAfter is how long after its upload an object is deleted. No Sender waits for it that long.
+	deleteAfter = confirmWithin + 500*time.Millisecond
+	// requestTimeout bounds uploads and deletions. It lets a slow upload end, since a canceled one may still create its
+	// object after the deletion.
+	requestTimeout = 5 * time.Second
+)
+
+// parcel is a Sender's message to the Packer: consecutive appends of a stream.
+type parcel struct {
+	stream  *stream
+	first   uint64
+	appends []encoded
+}
+
+type encoded struct {
+	parts [][]byte
+	size  int64
+}
+
+// draft is a section before its upload.
+type draft struct {
+	Section
+	stream *stream
+	parts  [][]byte
+}
+
+// Packer is the actor that uploads and deletes a node's objects. The Senders bound what waits in its mailbox.
+type Packer struct {
+	service *Service
+	box     *ask.Box
+	random  *rand.Rand
+
+	drafts []*draft // of the next object
+	size   int64
+	began  time.Duration
+	due    ask.Handle
+	// credit is by how much recent objects exceeded the minimum size, so that one small object causes no fallback.
+	credit int64
+}
+
+func newPacker(s *Service) *Packer {
+	return &Packer{service: s, box: s.node.NewBox(), random: s.node.Env.NewRand()}
+}
+
+// Receive implements actor.Actor.
+func (p *Packer) Receive(ctx actor.Context) {
+	if p.box.Receive(ctx) {
+		return
+	}
+	switch m := ctx.Message().(type) {
+	case *actor.Started:
+		reporter, sweeper := &reporter{service: p.service}, newSweeper(p.service.node, p.box)
+		p.box.Every(reportEvery, func() {
+			reporter.report()
+			sweeper.sweepIfDue()
+		})
+	case *actor.Stopping:
+		p.box.Close()
+	case *parcel:
+		for i, e := range m.appends {
+			p.add(m.stream, m.first+uint64(i), e)
+		}
+	}
+}
+
+func (p *Packer) add(of *stream, number uint64, e encoded) {
+	if len(p.drafts) > 0 && p.size+e.size+tagSize > maxObject {
+		p.pack()
+	}
+	if len(p.drafts) == 0 {
+		p.began = p.service.now()
+		p.due = p.box.After(gatherFor, p.pack)
+	}
+	i := slices.IndexFunc(p.drafts, func(d *draft) bool { return d.stream == of })
+	if i < 0 {
+		i = len(p.drafts)
+		p.drafts = append(p.drafts, &draft{Section: Section{First: number, Size: tagSize}, stream: of})
+		p.size += tagSize
+	}
+	d := p.drafts[i]
+	d.parts = append(d.parts, e.parts...)
+	d.Size += e.size
+	p.size += e.size
+}
+
+// pack uploads the gathered appends, or has their Senders fall back.
+func (p *Packer) pack() {
+	s := p.service
+	drafts := slices.DeleteFunc(p.drafts, func(d *draft) bool { return d.stream.ended.Load() })
+	p.drafts, p.size = nil, 0
+	p.due.Cancel()
+	if len(drafts) == 0 {
+		return
+	}
+	key := fmt.Sprintf("%s%d/%016x%016x", objectstore.TransitDir, s.node.View.NodeID, p.random.Uint64(), p.random.Uint64())
+	var size int64
+	for _, d := range drafts {
+		d.Object, d.Offset = key, size
+		d.SpanMs = min(s.now()-p.began, gatherFor).Milliseconds()
+		size += d.Size
+	}
+	p.credit = min(p.credit+size-s.minObject, creditObjects*s.minObject)
+	switch {
+	case p.credit < 0:
+		p.credit = 0
+		fail(drafts, message.RouteSmall, nil)
+	case s.node.Env.Objects == nil:
+		fail(drafts, message.RouteStoreFailed, errNoStore)
+	default:
+		p.upload(key, size, drafts)
+	}
+}
+
+func (p *Packer) upload(key string, size int64, drafts []*draft) {
+	buffer := p.service.allocate(size, size) // the store's client copies it
+	if buffer == nil {
+		fail(drafts, message.RouteCapacity, nil)
+		return
+	}
+	objects := p.service.node.Env.Objects
+	p.request(func(ctx context.Context) error {
+		defer buffer.free()
+		for _, d := range drafts {
+			d.sealInto(buffer.Payload[d.Offset : d.Offset+d.Size])
+		}
+		return objects.Put(ctx, key, size, bytes.NewReader(buffer.Payload))
+	}, func(err error) {
+		if err == nil {
+			notify(drafts, func(s *Sender, d *draft) { s.stored(d.stream, &d.Section) })
+		} else {
+			fail(drafts, message.RouteStoreFailed, err)
+		}
+		p.box.After(deleteAfter, func() { p.delete(key, drafts, err == nil) }) // a failed Put may have taken effect
+	})
+}
+
+func (d *draft) sealInto(section []byte) {
+	rest := section
+	for _, part := range d.parts {
+		rest = rest[copy(rest, part):]
+	}
+	d.parts = nil
+	d.Key = seal(section)
+}
+
+// delete removes an object. If one that was stored cannot be removed, its links pause, or the store would keep all
+// traffic.
+func (p *Packer) delete(key string, drafts []*draft, stored bool) {
+	objects := p.service.node.Env.Objects
+	p.request(func(ctx context.Context) error { return objects.Delete(ctx, key) }, func(err error) {
+		if stored && err != nil && !errors.Is(err, objectstore.ErrNotFound) {
+			notify(drafts, func(s *Sender, _ *draft) { s.fallBack(message.RouteStoreFailed, err) })
+		}
+	})
+}
+
+// request runs a job for at most requestTimeout, and then calls done inside the actor.
+func (p *Packer) request(job func(context.Context) error, done func(error)) {
+	var deadline ask.Handle
+	cancel := p.service.node.Env.Objects.Go(objectstore.Transit, func(ctx context.Context) {
+		err := job(ctx)
+		p.box.Post(func() {
+			deadline.Cancel()
+			done(err)
+		})
+	})
+	deadline = p.box.After(requestTimeout, cancel)
+}
+
+// notify calls f for each draft, inside the actor of its Sender.
+func notify(drafts []*draft, f func(*Sender, *draft)) {
+	for _, d := range drafts {
+		sender := d.stream.sender
+		sender.box.Post(func() { f(sender, d) })
+	}
+}
+
+func fail(drafts []*draft, cause message.Route, err error) {
+	notify(drafts, func(s *Sender, d *draft) { s.failed(d.stream, cause, err) })
+}

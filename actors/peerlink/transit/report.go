@@ -1,0 +1,120 @@
+package transit
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"chronik/actors"
+	"chronik/actors/message"
+	"chronik/actors/node/budget"
+	"chronik/actors/node/health"
+	"chronik/actors/node/metric"
+	"chronik/protocol/config"
+)
+
+const (
+	reportEvery = 30 * time.Second
+	// The condition is raised after lastingReports intervals in which at least 1/costlyPart of the bytes went directly.
+	lastingReports, costlyPart = 4, 5
+)
+
+const checkStore = "check the store's permissions, space and latency"
+
+// causes describes the routes that are fallbacks.
+var causes = [message.Routes]struct{ label, problem, advice string }{
+	message.RouteQuiet: {"quiet_partition", "the partitions get under 16 KiB/s each, or producers slow down that far",
+		"use fewer partitions, or let producers send larger batches"},
+	message.RouteBehind:   {"follower_behind", "followers are not in sync", "check their disks and connections"},
+	message.RouteChanging: {"changing", "leaders or replicas are moving", "wait for the moves to end"},
+	message.RouteWindow:   {"window_full", "single partitions get over about 25 MB/s or 6,000 batches a second", "add partitions"},
+	message.RouteStalled: {"slow_commit", "commits take over 100 ms, and so need every follower",
+		"check the nodes' disks and CPUs"},
+	message.RouteLarge: {"large_batch", "batches have about 4 MiB or more", "let producers send smaller batches"},
+	message.RouteSmall: {"little_traffic", "producers slow down to under 2 MiB/s of appends, for which the store does not pay",
+		"let producers send larger batches, or use the mode one"},
+	message.RouteCapacity: {"capacity", "they exceed a node's memory, or about 80 MB/s to one peer",
+		"add nodes, or " + budget.Remedy},
+	message.RouteStoreSlow:   {"store_slow", "the store is slow", checkStore},
+	message.RouteStoreFailed: {"store_failed", "requests to the store fail", checkStore},
+}
+
+// counters are the metrics of a node. The arrays have a counter for each cause.
+type counters struct {
+	carried           *metrics.Counter
+	direct, fallbacks [message.Routes]*metrics.Counter
+}
+
+func newCounters(node *actors.Node) counters {
+	set := node.Metrics
+	c := counters{carried: set.GetOrCreateCounter("chronik_transit_bytes_total")}
+	for route, cause := range causes {
+		if cause.label != "" {
+			c.direct[route] = set.GetOrCreateCounter(metric.Name("chronik_transit_direct_bytes_total", "cause", cause.label))
+			c.fallbacks[route] = set.GetOrCreateCounter(metric.Name("chronik_transit_fallbacks_total", "cause", cause.label))
+		}
+	}
+	set.GetOrCreateGauge("chronik_transit_memory_bytes", func() float64 { return float64(node.Usage.Transit.Used()) })
+	return c
+}
+
+// sentDirectly counts bytes that did not go through the store, unless the route is no fallback.
+func (c *counters) sentDirectly(route message.Route, bytes int64) {
+	if counter := c.direct[route]; counter != nil {
+		counter.AddInt64(bytes)
+	}
+}
+
+// totals returns the bytes by route, without message.RouteDirect.
+func (c *counters) totals() (bytes [message.Routes]int64) {
+	for route, counter := range c.direct {
+		if counter != nil {
+			bytes[route] = int64(counter.Get())
+		}
+	}
+	bytes[message.RouteStore] = int64(c.carried.Get())
+	return bytes
+}
+
+// reporter raises a condition while fallbacks cost money.
+type reporter struct {
+	service *Service
+	totals  [message.Routes]int64 // at the last report
+	costly  int                   // intervals in a row
+}
+
+func (r *reporter) report() {
+	s := r.service
+	totals := s.counters.totals()
+	var recent [message.Routes]int64
+	var all int64
+	for route := range totals {
+		recent[route] = totals[route] - r.totals[route]
+		all += recent[route]
+	}
+	r.totals = totals
+	direct := all - recent[message.RouteStore]
+	recent[message.RouteStore] = 0
+	cause := message.Route(slices.Index(recent[:], slices.Max(recent[:])))
+
+	conditions := &s.node.Health.Conditions
+	worthwhile := s.minObject * int64(reportEvery/gatherFor) // less would go directly in any case
+	if direct < worthwhile || direct < all/costlyPart {
+		r.costly = 0
+		conditions.Clear(health.ReplicationDirect, "")
+		return
+	}
+	r.costly++
+	if r.costly < lastingReports {
+		return
+	}
+	problem, advice := causes[cause].problem, causes[cause].advice
+	if failure := s.failure.Load(); failure != nil && cause == message.RouteStoreFailed {
+		problem += ": " + *failure
+	}
+	conditions.Raise(health.ReplicationDirect, health.Condition{Problem: fmt.Sprintf(
+		"despite %s, %s/s of appends (%d %%) cross racks directly, because %s", config.ObjectStoreReplication,
+		budget.Size(direct/int64(reportEvery/time.Second)), 100*direct/all, problem)}.Advise("%s", advice))
+}

@@ -1,0 +1,270 @@
+package raftgroup
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"chronik/actors/message"
+	"chronik/actors/peerlink/transit"
+	"chronik/protocol/config"
+	"chronik/protocol/kafka"
+	"chronik/raftnode"
+	"chronik/wal"
+)
+
+// A leader chooses the followers whose appends go through the object store (package transit), and puts that route on all
+// its messages to them. To stop, it only has to send a message with another route: the link then recalls the appends.
+
+const (
+	// stallAfter is how long a commit may wait for the direct replicas. It is a tick, less some jitter.
+	stallAfter = 80 * time.Millisecond
+	// A partition earns a byte of credit for each that it appends, and pays the minimum rate. It starts to use the store
+	// with credit for startSeconds, and stops when none is left.
+	startSeconds, maxSeconds = 2, 4
+)
+
+// Routing is the owner's input to the choice of routes.
+type Routing struct {
+	Mode      config.StoreReplication
+	MinInSync int
+	InSync    []kafka.NodeID // as reported to clients
+}
+
+// Routes is a leader's state for replication through the object store. It is nil unless the topic asks for that.
+type Routes struct {
+	followers []routed // the voters in other racks
+	// needed is how many replicas must stay direct, including the leader.
+	needed int
+
+	minRate  int64
+	credit   int64
+	creditAt time.Duration
+
+	// horizon is where the log ended at least stallAfter ago. end is where it ended at endAt.
+	horizon, end wal.Index
+	endAt        time.Duration
+}
+
+type routed struct {
+	id    wal.ReplicaID
+	route message.Route
+	pause transit.Pause
+	// stalledAt is when a commit last waited for this follower while it was direct; 0: never.
+	stalledAt time.Duration
+}
+
+// Routes returns the group's routes, for reading only. The result may be nil.
+func (g *Group) Routes() *Routes { return g.routes }
+
+// ThroughStore reports whether the appends for the replica on a node go through the object store.
+func (r *Routes) ThroughStore(node wal.ReplicaID) bool {
+	return r != nil && slices.ContainsFunc(r.followers, func(f routed) bool {
+		return f.id.Registration() == node && f.route == message.RouteStore
+	})
+}
+
+func (r *Routes) find(id wal.ReplicaID) *routed {
+	for i := range r.followers {
+		if r.followers[i].id == id {
+			return &r.followers[i]
+		}
+	}
+	return nil
+}
+
+// to returns the route of a message to a replica.
+func (r *Routes) to(id wal.ReplicaID) message.Route {
+	if r == nil || r.find(id) == nil {
+		return message.RouteDirect
+	}
+	return r.find(id).route
+}
+
+// earn updates the credit for the time that has passed, and for appended bytes.
+func (r *Routes) earn(now time.Duration, bytes int) {
+	elapsed := min(now-r.creditAt, maxSeconds*time.Second)
+	r.credit = max(r.credit-r.minRate*int64(elapsed)/int64(time.Second), 0)
+	r.credit = min(r.credit+int64(bytes), maxSeconds*r.minRate)
+	r.creditAt = now
+}
+
+// set changes a follower's route. A fallback begins a pause, during which its cause stays.
+func (f *routed) set(route message.Route, now time.Duration) {
+	if f.route == message.RouteStore && route > message.RouteStore {
+		f.pause.Begin(now)
+	} else if f.pause.Active(now) && route != message.RouteDirect {
+		route = cmp.Or(f.route, message.RouteChanging)
+	}
+	f.route = route
+}
+
+// PlanRoutes chooses each follower's route. The owner calls it after each Tick, whose heartbeats then carry the routes.
+func (g *Group) PlanRoutes(in Routing) {
+	if in.Mode == config.StoreNone || !g.Leading() {
+		g.routes = nil
+		return
+	}
+	now, peers := g.c.Node.Env.Clock.Monotonic(), g.rn.Peers()
+	if g.routes == nil {
+		g.routes = &Routes{minRate: g.c.Node.MinTransitRate}
+	}
+	r := g.routes
+	r.earn(now, 0)
+	if now-r.endAt >= stallAfter {
+		r.horizon = r.end
+		r.end, r.endAt = g.rn.Last(), now
+	}
+	r.needed = 1
+	if in.Mode == config.StoreOne {
+		r.needed = max(len(g.rn.Conf().GetVoters())/2+1, in.MinInSync)
+	}
+	behind := func(id wal.ReplicaID) bool {
+		node := g.c.Node.View.Image().NodeByReplica(id)
+		return node == nil || !slices.Contains(in.InSync, node.ID) || !g.streams(peerOf(peers, id))
+	}
+	g.updateFollowers()
+	selected := g.selectFollowers(peers, behind)
+	stalled := g.directStalled(peers, selected, now)
+	for i := range r.followers {
+		f := &r.followers[i]
+		starting := f.route != message.RouteStore
+		switch {
+		case !slices.Contains(selected, f.id):
+			f.set(message.RouteDirect, now)
+		case behind(f.id):
+			f.set(message.RouteBehind, now)
+		case r.credit == 0 || (starting && r.credit < startSeconds*r.minRate):
+			f.set(message.RouteQuiet, now)
+		case stalled:
+			f.set(message.RouteStalled, now)
+		default:
+			f.set(g.routeByRaft(peers, f.id), now)
+		}
+	}
+}
+
+func peerOf(peers []raftnode.Peer, id wal.ReplicaID) raftnode.Peer {
+	if i := slices.IndexFunc(peers, func(p raftnode.Peer) bool { return p.ID == id }); i >= 0 {
+		return peers[i]
+	}
+	return raftnode.Peer{}
+}
+
+// streams reports whether Raft sends a voter each entry once, without waiting for responses.
+func (g *Group) streams(p raftnode.Peer) bool {
+	return p.Streaming && !p.Learner && (p.ID == g.c.Self || g.c.Node.Link(p.ID) != nil)
+}
+
+// updateFollowers lists the voters in other racks, in the order in which they would campaign.
+func (g *Group) updateFollowers() {
+	im, r := g.c.Node.View.Image(), g.routes
+	rackOf := func(id wal.ReplicaID) string {
+		if node := im.NodeByReplica(id); node != nil {
+			return node.Rack
+		}
+		return ""
+	}
+	var followers []routed
+	own := rackOf(g.c.Self)
+	for _, id := range g.candidates(g.c.Self.Registration()) {
+		if rack := rackOf(id); own != "" && rack != "" && rack != own {
+			followers = append(followers, *cmp.Or(r.find(id), &routed{id: id}))
+		}
+	}
+	r.followers = followers
+}
+
+// selectFollowers returns the followers in other racks that need not stay direct.
+func (g *Group) selectFollowers(peers []raftnode.Peer, behind func(wal.ReplicaID) bool) (selected []wal.ReplicaID) {
+	r, now := g.routes, g.c.Node.Env.Clock.Monotonic()
+	missing := r.needed
+	for _, p := range peers {
+		if r.find(p.ID) == nil && (p.ID == g.c.Self || !behind(p.ID)) {
+			missing--
+		}
+	}
+	// A lower rank stays direct. Among equals that is the first to campaign, which needs the whole log.
+	rank := func(f routed) int {
+		switch {
+		case behind(f.id):
+			return 3
+		case f.stalledAt > 0 && now-f.stalledAt < time.Minute:
+			return 2
+		case slices.Contains(g.lazy.followers, f.id): // nobody reads from it
+			return 1
+		}
+		return 0
+	}
+	ranked := slices.Clone(r.followers)
+	slices.SortStableFunc(ranked, func(a, b routed) int { return rank(a) - rank(b) })
+	for _, f := range ranked[min(max(missing, 0), len(ranked)):] {
+		selected = append(selected, f.id)
+	}
+	return selected
+}
+
+// directStalled reports whether a commit needs the selected followers, because direct replicas are slow.
+func (g *Group) directStalled(peers []raftnode.Peer, selected []wal.ReplicaID, now time.Duration) bool {
+	r := g.routes
+	if r.needed == 1 {
+		return false
+	}
+	var prompt int
+	for _, p := range peers {
+		if !p.Learner && !slices.Contains(selected, p.ID) && p.Match >= r.horizon {
+			prompt++
+		}
+	}
+	if prompt >= r.needed {
+		return false
+	}
+	// Followers are blamed only if they cause a fallback: one that has just left the store is behind, but not slow.
+	if slices.ContainsFunc(selected, func(id wal.ReplicaID) bool { return r.to(id) == message.RouteStore }) {
+		for i := range r.followers {
+			if f := &r.followers[i]; f.route == message.RouteDirect && peerOf(peers, f.id).Match < r.horizon {
+				f.stalledAt = now
+			}
+		}
+	}
+	return true
+}
+
+// routeByRaft returns RouteStore if Raft's present state allows that for a follower, or else the fallback.
+func (g *Group) routeByRaft(peers []raftnode.Peer, id wal.ReplicaID) message.Route {
+	direct := 0
+	for _, p := range peers {
+		if p.ID != id && g.streams(p) && g.routes.to(p.ID) != message.RouteStore {
+			direct++
+		}
+	}
+	switch p := peerOf(peers, id); {
+	case g.rn.Transferring() || g.applied < g.members.until || len(g.rn.Conf().GetVotersOutgoing()) > 0:
+		return message.RouteChanging
+	case !g.streams(p): // a probe would be uploaded again after every heartbeat
+		return message.RouteBehind
+	case direct < g.routes.needed:
+		return message.RouteBehind
+	case p.WindowFull:
+		return message.RouteWindow
+	}
+	return message.RouteStore
+}
+
+// checkRoutes ends the routes through the store that Raft's state no longer allows, without waiting for a tick.
+func (g *Group) checkRoutes() {
+	if g.routes == nil || !g.Leading() {
+		return
+	}
+	peers := g.rn.Peers()
+	for i := range g.routes.followers {
+		f := &g.routes.followers[i]
+		if f.route != message.RouteStore {
+			continue
+		}
+		f.set(g.routeByRaft(peers, f.id), g.c.Node.Env.Clock.Monotonic())
+		if f.route != message.RouteStore {
+			g.rn.Heartbeat() // it makes the link recall the appends
+		}
+	}
+}
