@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 
 	"chronik/actors/objectstore"
@@ -40,9 +41,10 @@ type part struct {
 
 // readPart reads up to limit bytes, of which about expected will come. It hashes them as they arrive, so that a paced
 // body spreads that work too.
-func readPart(body *bufio.Reader, limit, expected int64) (*part, error) {
+func readPart(key string, body *bufio.Reader, limit, expected int64) (*part, error) {
 	p, hash := &part{}, md5.New()
-	if limit == partSize && expected > partSize/8 {
+	hashed := !strings.HasPrefix(key, objectstore.TransitDir) // their readers authenticate them, and MD5 is slow
+	if limit == partSize && expected > partSize/2 {
 		p.pooled = partBuffers.Get().(*[partSize]byte)
 		p.data = p.pooled[:0]
 	} else {
@@ -52,7 +54,10 @@ func readPart(body *bufio.Reader, limit, expected int64) (*part, error) {
 		if _, err := body.Peek(1); err != nil && err != io.EOF {
 			return nil, err
 		} else if err == io.EOF || p.size == limit {
-			p.last, p.md5 = err == io.EOF, hash.Sum(nil)
+			p.last = err == io.EOF
+			if hashed {
+				p.md5 = hash.Sum(nil)
+			}
 			return p, nil
 		}
 		p.data = slices.Grow(p.data, 1)
@@ -61,7 +66,9 @@ func readPart(body *bufio.Reader, limit, expected int64) (*part, error) {
 		if err != nil {
 			return nil, err
 		}
-		hash.Write(room[:n])
+		if hashed {
+			hash.Write(room[:n])
+		}
 		p.size += int64(n)
 		p.data = p.data[:p.size]
 	}
@@ -119,7 +126,7 @@ func firstPart(ctx context.Context, key string, size int64, body io.Reader) (fir
 		return nil, nil, err
 	}
 	rest = bufio.NewReader(source{ctx, objectstore.Exactly(body, size)})
-	first, err = readPart(rest, max(partSize, size/maxParts+1), size)
+	first, err = readPart(key, rest, max(partSize, size/maxParts+1), size)
 	if err != nil {
 		return nil, nil, fmt.Errorf("put %s: %w", key, err)
 	}
@@ -154,7 +161,7 @@ func sendParts[Receipt any](ctx context.Context, r *requester, key string, p *pa
 			err = fmt.Errorf("put %s: %w: more than %d parts", key, objectstore.ErrInvalid, maxParts)
 			break
 		}
-		p, err = readPart(rest, size, size)
+		p, err = readPart(key, rest, size, size)
 		if err != nil {
 			err = fmt.Errorf("put %s: %w", key, err)
 		}
