@@ -20,6 +20,7 @@ import (
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/actors/objectstore/memstore"
+	"chronik/protocol/config"
 	"chronik/wal"
 )
 
@@ -54,6 +55,7 @@ func newFixture(t *testing.T, seed uint64) *fixture {
 		sent:    map[wal.GroupID]uint64{}, stored: map[wal.GroupID]uint64{}}
 	n := f.Node
 	n.Runtime = &actors.Runtime{System: f.ActorSystem()}
+	n.Config = config.Default
 	n.Env.NewRand = func() *rand.Rand { return f.random }
 	n.Env.Buffer = func(size int) env.Frame {
 		b := make([]byte, size)

@@ -77,11 +77,10 @@ func (p *Packer) Receive(ctx actor.Context) {
 	}
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
-		reporter, sweeper := &reporter{service: p.service}, newSweeper(p.service.node, p.box)
-		p.box.Every(reportEvery, func() {
-			reporter.report()
-			sweeper.sweepIfDue()
-		})
+		p.box.Every(reportEvery, (&reporter{service: p.service}).report)
+		if p.service.node.Env.Objects != nil {
+			p.planSweep(nil)
+		}
 	case *actor.Stopping:
 		p.box.Close()
 	case *parcel:
@@ -92,7 +91,8 @@ func (p *Packer) Receive(ctx actor.Context) {
 }
 
 func (p *Packer) add(of *stream, number uint64, e encoded) {
-	if len(p.drafts) > 0 && p.size+e.size+tagSize > maxObject {
+	limit := min(maxObject, p.service.node.Budget.Transit()/16) // what the Senders leave of the share must fit two uploads
+	if len(p.drafts) > 0 && p.size+e.size+tagSize > limit {
 		p.pack()
 	}
 	if len(p.drafts) == 0 {

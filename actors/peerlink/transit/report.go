@@ -12,6 +12,7 @@ import (
 	"chronik/actors/node/budget"
 	"chronik/actors/node/health"
 	"chronik/actors/node/metric"
+	"chronik/actors/objectstore"
 	"chronik/protocol/config"
 )
 
@@ -112,7 +113,9 @@ func (r *reporter) report() {
 	}
 	problem, advice := causes[cause].problem, causes[cause].advice
 	if failure := s.failure.Load(); failure != nil && cause == message.RouteStoreFailed {
-		problem += ": " + *failure
+		var detail string
+		detail, advice = objectstore.SplitAdvice(*failure, advice)
+		problem += ": " + detail
 	}
 	conditions.Raise(health.ReplicationDirect, health.Condition{Problem: fmt.Sprintf(
 		"despite %s, %s/s of appends (%d %%) cross racks directly, because %s", config.ObjectStoreReplication,

@@ -235,7 +235,7 @@ func (s *Sender) fallBack(cause message.Route, err error) {
 	s.cause = cause
 	s.service.counters.fallbacks[cause].Inc()
 	if err != nil {
-		s.service.failure.Store(new(err.Error()))
+		s.service.failure.Store(&err)
 		s.service.node.Env.Log.Warn("replication through the object store failed; sending appends directly",
 			"peer", int32(s.peer), "duration", (s.pause.until - now).String(), "error", err)
 	}

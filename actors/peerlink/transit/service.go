@@ -33,7 +33,7 @@ type Service struct {
 	node      *actors.Node
 	packer    *actor.PID
 	counters  counters
-	failure   atomic.Pointer[string] // the last error of a request, on this node or on a follower
+	failure   atomic.Pointer[error] // the last error of a request, on this node or on a follower
 }
 
 // Start spawns the Packer. A node without an object store needs it too, to report why nothing is saved.

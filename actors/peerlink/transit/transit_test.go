@@ -93,6 +93,7 @@ func TestRecallLeavesOtherGroupsInTheStore(t *testing.T) {
 }
 
 func TestFallbacksAndTheirConditions(t *testing.T) {
+	suite.Require(t, suite.Integration)
 	denied := errors.New("no permission")
 	for name, c := range map[string]struct {
 		prepare func(*fixture)
@@ -102,7 +103,7 @@ func TestFallbacksAndTheirConditions(t *testing.T) {
 		"upload":   {func(f *fixture) { f.store.failPuts = denied }, message.RouteStoreFailed, "no permission"},
 		"deletion": {func(f *fixture) { f.store.failDeletes = denied }, message.RouteStoreFailed, "no permission"},
 		"download": {func(f *fixture) { f.store.tamper = func([]byte) []byte { return nil } }, message.RouteStoreFailed, "on node 2"},
-		"no store": {func(f *fixture) { f.Node.Env.Objects = nil }, message.RouteStoreFailed, "--object-store"},
+		"no store": {func(f *fixture) { f.Node.Env.Objects = nil }, message.RouteStoreFailed, "no object store"},
 		"slow": {func(f *fixture) { f.latency = func() time.Duration { return time.Second } }, message.RouteStoreSlow,
 			"the store is slow"},
 		"pressure": {func(f *fixture) { f.Node.Backlog.SetPressure(budget.Shedding) }, message.RouteCapacity, "memory"},
