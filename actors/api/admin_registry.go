@@ -70,6 +70,7 @@ var adminRows = []*adminRow{
 	bind(admincall.ProduceProblems, produceProblems),
 	bind(admincall.PurgeTopic, purgeTopic),
 	bind(admincall.QuorumContact, quorumContact),
+	bind(admincall.RackTraffic, rackTraffic),
 	bind(admincall.RecordFile, recordFile),
 	bind(admincall.RecordReset, recordReset),
 	bind(admincall.Release, releaseName),

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/message"
+	"chronik/actors/node/traffic"
 	"chronik/protocol"
 	"chronik/protocol/extension"
 	"chronik/protocol/kafka"
@@ -158,5 +159,5 @@ func (f *fetchCall) count(p *fetchPart) {
 			n += int(binary.BigEndian.Uint32(b[57:]))
 		}
 	}
-	f.countSent(f.im, p.part, n, p.size)
+	f.countSent(f.im, p.part, traffic.Fetch, f.req.Rack, n, p.size)
 }

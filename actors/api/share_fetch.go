@@ -7,6 +7,7 @@ import (
 
 	"chronik/actors/cluster"
 	"chronik/actors/message"
+	"chronik/actors/node/traffic"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
@@ -351,7 +352,7 @@ func (f *shareFetchCall) answerPart(p *shareFetchPart, leaders map[kafka.NodeID]
 		y.FirstOffset, y.LastOffset, y.DeliveryCount = g.First, g.Last, g.Deliveries
 		x.AcquiredRecords = append(x.AcquiredRecords, y)
 	}
-	f.countSent(f.im, p.part, records, len(x.Records))
+	f.countSent(f.im, p.part, traffic.ShareFetch, "", records, len(x.Records))
 	return x
 }
 

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"io"
 	"sync/atomic"
 
@@ -53,10 +54,12 @@ func (c *Call) countReceived(topic *cluster.Topic, records, bytes int) {
 	s.recordsIn.Add(records)
 	s.recordBytesIn.Add(bytes)
 	s.topics.Of(c.View(), topic).received.add(records, bytes)
+	c.countCrossing(traffic.Produce, topic, "", bytes)
 }
 
-// countSent counts the records of one partition in a response. part may be nil if there are none.
-func (c *Call) countSent(im *cluster.Image, part *cluster.Partition, records, bytes int) {
+// countSent counts the records of one partition in a response. part may be nil if there are none. rack is the
+// client.rack of the request.
+func (c *Call) countSent(im *cluster.Image, part *cluster.Partition, kind traffic.Kind, rack string, records, bytes int) {
 	if bytes == 0 {
 		return
 	}
@@ -69,5 +72,13 @@ func (c *Call) countSent(im *cluster.Image, part *cluster.Partition, records, by
 	c.Client.Node.Loads.AddTraffic(part.Group, bytes)
 	if topic := im.ByGroup[part.Group].Topic; topic != nil {
 		s.topics.Of(c.View(), topic).sent.add(records, bytes)
+		c.countCrossing(kind, topic, rack, bytes)
+	}
+}
+
+// countCrossing counts a client's bytes unless it is in this node's rack. The rack that it names overrides client.racks.
+func (c *Call) countCrossing(kind traffic.Kind, topic *cluster.Topic, rack string, bytes int) {
+	if counters := c.Client.Node.Traffic; counters != nil {
+		counters.Client(kind, topic, cmp.Or(rack, c.mappedRack()), bytes)
 	}
 }

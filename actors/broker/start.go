@@ -294,7 +294,7 @@ func newBroker(o Options, st *opened) (*Broker, error) {
 	if o.Settings.Mode == config.RaftCluster {
 		node.Loads = &replicaload.Changes{}
 	}
-	node.Traffic = traffic.New(o.Settings.Rack, node.View)
+	node.Traffic = traffic.New(o.Settings.Rack, node.View, o.Env.Clock.Now())
 	if node.Traffic != nil {
 		node.Metrics.RegisterMetricsWriter(node.Traffic.WriteMetrics)
 	}

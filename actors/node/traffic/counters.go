@@ -5,6 +5,7 @@ import (
 	"maps"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"chronik/actors/cluster"
 	"chronik/actors/node/metric"
@@ -23,7 +24,7 @@ const (
 	Replication             // appends with entries, over the peer connection
 	Copy                    // segment copies and snapshots
 	Control                 // all else between nodes, such as heartbeats, responses and relayed packets; it has no topic
-	Store                   // appends that went through the object store, and so did not cross
+	Store                   // appends that went through the object store, and so did not cross; it comes last
 	kinds
 )
 
@@ -34,6 +35,7 @@ func (k Kind) String() string {
 // Counters counts a node's traffic with other racks. It is safe for concurrent use.
 type Counters struct {
 	rack    string
+	started time.Time
 	view    *cluster.View
 	topics  Table[tally]
 	noTopic tally
@@ -49,11 +51,11 @@ type tally struct{ crossed, unknown [kinds]atomic.Int64 }
 type appended struct{ direct, stored int64 }
 
 // New returns the counters of a node in a rack, or nil if rack is empty.
-func New(rack string, view *cluster.View) *Counters {
+func New(rack string, view *cluster.View, now time.Time) *Counters {
 	if rack == "" {
 		return nil
 	}
-	return &Counters{rack: rack, view: view, appends: map[wal.GroupID]appended{}}
+	return &Counters{rack: rack, started: now, view: view, appends: map[wal.GroupID]appended{}}
 }
 
 // Client counts the bytes of a client in a rack, which is empty if it is unknown.
@@ -68,10 +70,8 @@ func (c *Counters) Peer(kind Kind, group wal.GroupID, to kafka.NodeID, bytes int
 	if c == nil {
 		return
 	}
-	im, rack := c.view.Image(), ""
-	if n := im.Nodes[to]; n != nil {
-		rack = n.Rack
-	}
+	im := c.view.Image()
+	rack := rackOf(im, to)
 	if rack == c.rack {
 		return
 	}
@@ -87,6 +87,13 @@ func (c *Counters) Peer(kind Kind, group wal.GroupID, to kafka.NodeID, bytes int
 	if rack != "" && (kind == Replication || kind == Store) {
 		c.addAppend(im, kind, group, int64(bytes))
 	}
+}
+
+func rackOf(im *cluster.Image, id kafka.NodeID) string {
+	if n := im.Nodes[id]; n != nil {
+		return n.Rack
+	}
+	return ""
 }
 
 func (t *tally) add(kind Kind, rack string, bytes int) {

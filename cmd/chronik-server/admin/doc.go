@@ -29,6 +29,7 @@
 //	contact.go      choosing nodes that have contact with the metadata quorum, and finding those that are cut off
 //	routes.go       the bootstrap servers in use, and the advertised addresses that have failed
 //	cluster.go      View: nodes, replicas and the metadata quorum
+//	traffic.go      the traffic between racks; traffic_bill.go prices it, without I/O
 //	reassign.go     reassignments and elections
 //	membership.go   removing a node; voters.go chooses the voters of the metadata quorum
 //	features.go     raising the feature level

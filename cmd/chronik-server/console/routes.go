@@ -42,6 +42,7 @@ var routes = []route{
 	on("GET /safeguards", (*call).safeguards, "Tell whether the cluster is secured, and its last verified restore point"),
 	on("GET /backups?q&sort&page", (*call).listBackups, "List restore points, newest first"),
 	on("GET /tasks", (*call).listTasks, "List each node's background work; an unknown figure is -1"),
+	on("GET /traffic?price", (*call).rackTraffic, "Measure the traffic between racks for three seconds, and compute its monthly cost"),
 	on("GET /transactions?q&sort&page", (*call).listTransactions, "List open transactions, oldest first"),
 	with("POST /transactions/abort", (*call).abortTransaction, "Abort a listed transaction, and fence its producer"),
 	on("GET /actors", (*call).busiestActors, "Watch the actors for half a second, and list the busiest"),

@@ -162,7 +162,7 @@ func TestUsersHaveOnlyTheirOwnRights(t *testing.T) {
 		"POST /topics/open/partitions/0/records/0/resend": "{}", "POST /topics/listed/partitions/0/records/0/resend": "{}",
 		"GET /backups": "", "POST /transactions/abort": `{"id":"x","started":"2030-01-01T00:00:00Z"}`,
 		"GET /teams": "", "GET /acls?user=app": "", "GET /topics/secret/deletion": "",
-		"GET /autopilot": "", "GET /tasks": "", "GET /links": "", "GET /link?name=x": ""} {
+		"GET /autopilot": "", "GET /tasks": "", "GET /traffic": "", "GET /links": "", "GET /link?name=x": ""} {
 		r.expect(403, request, content)
 	}
 

@@ -16,13 +16,14 @@ import {loadRights, may} from './rights.js';
 import {subjectPage, subjectsPage} from './schemas.js';
 import {tasksPage} from './tasks.js';
 import {topicPage, topicsPage} from './topics.js';
+import {trafficPage} from './traffic.js';
 import {transactionsPage} from './transactions.js';
 import {badge, button, empty, failure, field, fill, form, h, heading, input, isTyping, link, muted, notice, redraw, toast}
   from './ui.js';
 
 const sections = {Overview: '/', Topics: '/topics', Schemas: '/subjects', Groups: '/groups', Transactions: '/transactions',
   Clients: '/clients', Access: '/access', Backups: '/backups', Links: '/links', Autopilot: '/autopilot', Tasks: '/tasks',
-  Inside: '/inside'};
+  Traffic: '/traffic', Inside: '/inside'};
 // A section needs Describe on one of these; by default on the cluster.
 const sectionScopes = {Topics: ['some_topic', 'cluster'], Schemas: ['some_topic'], Groups: ['some_group', 'cluster'],
   Transactions: ['some_transaction']};
@@ -47,6 +48,7 @@ const pages = new Map([
   ['/link', ['Links', linkPage]],
   ['/autopilot', ['Autopilot', autopilotPage]],
   ['/tasks', ['Tasks', tasksPage]],
+  ['/traffic', ['Traffic', trafficPage]],
   ['/inside', ['Inside', insidePage]],
 ]);
 const notFound = () => [heading('Not found'), empty('There is no such page. ', link('/', {}, 'Go to the overview'))];

@@ -20,6 +20,7 @@ func Cluster() command.Command {
 			statusCommand(),
 			healthCommand(),
 			tasksCommand(),
+			trafficCommand(),
 			canStopCommand(),
 			maintenanceCommand(),
 			transferLeaderCommand(),
