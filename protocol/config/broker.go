@@ -189,7 +189,7 @@ var generalRows = []row{
 		doc:   "A replica that has not caught up with the leader for this long no longer counts as in sync. Metadata omits it after 5 seconds of lag."},
 	{name: "replica.selector.class", scope: compared, typ: TypeString, none: true, warn: otherSelector,
 		broker: func(b *Broker, v value) { b.RackAwareReads = v.text == rackAware },
-		doc:    "With Kafka's RackAwareReplicaSelector, consumers that set client.rack fetch from an in-sync replica in their rack."},
+		doc:    "With Kafka's RackAwareReplicaSelector, consumers that set client.rack fetch from a replica in their rack while it is in sync. client.racks implies it."},
 	{name: "socket.request.max.bytes", scope: perNode, typ: TypeInt, def: "104857600", check: atLeast(1), broker: func(b *Broker, v value) { b.RequestMaxBytes = int(v.num) },
 		doc: "Maximum size of a request; a larger one closes the connection."},
 	{name: "telemetry.max.bytes", scope: perNode, typ: TypeInt, def: "1048576", check: atLeast(1), broker: func(b *Broker, v value) { b.TelemetryMaxBytes = int(v.num) },

@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // The configs that reduce the traffic between racks.
@@ -19,7 +21,7 @@ var rackRows = []row{
 			return err
 		},
 		broker: func(b *Broker, v value) { b.ClientRacks, _ = parseClientRacks(v.list) },
-		doc:    "Racks of consumers without client.rack, such as 10.0.0.0/20:a,10.0.16.0/20:b. Turns on reads from the nearest replica."},
+		doc:    "Racks of consumers without client.rack, by the longest of up to 1,000 prefixes: 10.0.0.0/20:a,10.0.16.0/20:b. Turns on reads from the nearest replica."},
 }
 
 // ClientRacks maps client addresses to racks. The longest prefix comes first.
@@ -41,19 +43,52 @@ func (c ClientRacks) Of(addr netip.Addr) string {
 	return ""
 }
 
-func parseClientRacks(entries []string) (racks ClientRacks, _ error) {
+// NearbyReads reports whether consumers are sent to an in-sync replica in their rack (KIP-392).
+func (b *Broker) NearbyReads() bool { return b.RackAwareReads || len(b.ClientRacks) > 0 }
+
+// maxClientRacks bounds the list, which is searched once for each connection.
+const maxClientRacks = 1000
+
+// parseClientRacks accepts racks that no broker has, such as another region's. Their consumers read from leaders.
+func parseClientRacks(entries []string) (ClientRacks, error) {
+	var racks ClientRacks
+	seen := map[netip.Prefix]string{}
 	for _, entry := range entries {
-		address, rest, _ := strings.Cut(entry, "/") // IPv6 addresses and racks may contain colons
-		bits, rack, _ := strings.Cut(rest, ":")
-		subnet, err := netip.ParsePrefix(address + "/" + strings.TrimSpace(bits))
-		rack = strings.TrimSpace(rack)
-		if err != nil || rack == "" {
+		if entry == "" {
+			continue
+		}
+		s, ok := parseSubnetRack(entry)
+		if !ok {
 			return nil, refuse(ClientRacksName, "Invalid entry %q in %s: use SUBNET:RACK, such as 10.0.0.0/20:a", entry, ClientRacksName)
 		}
-		racks = append(racks, subnetRack{subnet.Masked(), rack})
+		if other := seen[s.subnet]; other != "" && other != s.rack {
+			return nil, refuse(ClientRacksName, "Subnet %s has two racks in %s, %q and %q: keep one", s.subnet, ClientRacksName, other, s.rack)
+		}
+		if len(racks) == maxClientRacks {
+			return nil, refuse(ClientRacksName, "%s has more than %d entries: use larger subnets", ClientRacksName, maxClientRacks)
+		}
+		seen[s.subnet] = s.rack
+		racks = append(racks, s)
 	}
 	slices.SortStableFunc(racks, func(a, b subnetRack) int { return b.subnet.Bits() - a.subnet.Bits() })
 	return racks, nil
+}
+
+func parseSubnetRack(entry string) (subnetRack, bool) {
+	address, rest, _ := strings.Cut(entry, "/") // IPv6 addresses and racks may contain colons
+	bits, rack, _ := strings.Cut(rest, ":")
+	subnet, err := netip.ParsePrefix(address + "/" + strings.TrimSpace(bits))
+	rack = strings.TrimSpace(rack)
+	// A space within a rack is most likely a missing comma.
+	unusable := func(r rune) bool { return r == ' ' || r == utf8.RuneError || !unicode.IsPrint(r) }
+	if err != nil || rack == "" || strings.ContainsFunc(rack, unusable) {
+		return subnetRack{}, false
+	}
+	subnet = subnet.Masked()
+	if subnet.Addr().Is4In6() { // addresses are looked up as IPv4
+		subnet = netip.PrefixFrom(subnet.Addr().Unmap(), subnet.Bits()-96)
+	}
+	return subnetRack{subnet, rack}, true
 }
 
 // StoreReplication says which followers in other racks get a topic's appends through the object store.
