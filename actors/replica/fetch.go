@@ -72,6 +72,9 @@ func (v reader) plan(m *message.Fetch) (reply message.FetchReply, wait bool) {
 	if reply.Reason = v.checkLeader(m.LeaderEpoch, m.Follower); reply.Reason != kerror.None {
 		return reply, false
 	}
+	if v.lagging() {
+		return v.unknownPosition(reply, kafka.NoLeaderEpoch, kafka.NoOffset), false
+	}
 	if m.Offset > v.log.high && v.adopting { // the consumer must not reset its position
 		reply.Reason = kerror.KafkaStorageError
 		return reply, false

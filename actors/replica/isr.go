@@ -26,6 +26,7 @@ type inSync struct {
 	announced cluster.Leadership
 	leader    wal.ReplicaID // announced with it
 	leading   bool          // likewise
+	followed  uint8         // ticks as a follower in this role, up to joinTicks; joinTicks once it was reported
 }
 
 // seen is what the leader saw of another replica.
@@ -40,6 +41,8 @@ type seen struct {
 	steady  uint8 // marks that it reached no faster than the one before
 	lagMs   int32 // the time that it took for the last mark
 	covered int64 // while it copies segments: the log size up to which unpaced has made up for growth
+
+	redirected redirected
 }
 
 // Under steady load, the slowest follower may never have all committed entries. It has caught up when its lag is at
@@ -76,6 +79,7 @@ type mark struct {
 func (s *inSync) reset(v *view) {
 	s.members, s.others = nil, nil
 	s.since = v.now
+	s.followed, v.joinOver = 0, false // the caller goes on with this view
 	if !v.leading {
 		return
 	}
@@ -171,7 +175,7 @@ func (r *Replica) sweepInSync(ctx actor.Context) {
 		o := s.of(p.ID)
 		joined := o.joined
 		if r.dropsAtOnce(p.ID) {
-			*o = seen{id: p.ID, mark: mark{r.log.last(), r.now}}
+			*o = seen{id: p.ID, mark: mark{r.log.last(), r.now}, redirected: o.redirected}
 			continue
 		}
 		if p.Active {

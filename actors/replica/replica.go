@@ -248,7 +248,7 @@ func (r *Replica) receive(ctx actor.Context) {
 		r.appends.append(ctx, r.view(), m)
 	case *message.Fetch:
 		r.g.ExpectReads()
-		r.parked.fetch(ctx, reader{r.view()}, m)
+		r.fetch(ctx, m)
 	case *message.CancelFetch:
 		r.parked.cancel(m)
 	case *message.ListOffsets:
@@ -326,6 +326,13 @@ func (r *Replica) started(ctx actor.Context) {
 	r.born = nil
 }
 
+func (r *Replica) fetch(ctx actor.Context, m *message.Fetch) {
+	if m.Nearest != 0 {
+		r.isr.noteRedirect(m.Nearest)
+	}
+	r.parked.fetch(ctx, reader{r.view()}, m)
+}
+
 func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	r.now = m.Now
 	if r.o.Node.Env.Clock.Now().Sub(m.Now) > lateTick {
@@ -336,6 +343,7 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	v := r.view()
 	r.appends.expire(ctx, v)
 	r.parked.expire(ctx, reader{v})
+	r.tickLagging(ctx, v)
 	r.deletes.expire(ctx, v)
 	r.appends.expireVerifications(ctx, v)
 	r.tickRenewal(ctx)
@@ -343,6 +351,7 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	r.tickRevival(ctx)
 	r.notify(ctx, m)
 	r.sweepInSync(ctx)
+	r.tickRecall(ctx)
 	r.driveMembers(ctx)
 	v = r.view()
 	r.appends.command(ctx, v, r.retention.tick(v)...)

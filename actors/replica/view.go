@@ -25,6 +25,7 @@ type view struct {
 
 	leading, confirmed, tooFewInSync bool
 	noQuorum                         bool // no majority of the voters is in sync
+	joinOver                         bool // a follower has had its time to be reported in sync
 	diskFull, noRoom                 bool
 	closing, gone, copying           bool
 	copiedTier                       *tier.State // of the snapshot that the copy leads to
@@ -49,6 +50,7 @@ func (r *Replica) fill(v *view) *view {
 	v.leading, v.confirmed = r.g.Leading(), r.confirmed
 	v.tooFewInSync = r.isr.tooFew(minInSync(r.cfg, &r.log), r.now)
 	v.noQuorum = r.isr.tooFew(len(r.log.conf().GetVoters())/2+1, r.now)
+	v.joinOver = r.isr.followed == joinTicks
 	v.diskFull = r.diskFull
 	v.noRoom = r.flush.noRoom
 	v.closing = r.closing
