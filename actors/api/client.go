@@ -18,7 +18,6 @@ import (
 	"chronik/actors/cluster"
 	"chronik/protocol/acl"
 	"chronik/protocol/config"
-	"chronik/protocol/kafka"
 	"chronik/wal"
 )
 
@@ -59,8 +58,8 @@ type Client struct {
 	cold     int64 // bytes charged to Shared.coldBytes for unfinished fetches
 	// recompressed is the client's part of Shared.recompressed. Replicas decrease it.
 	recompressed atomic.Int64
-	// sentAway has the offset with which the client was last sent to a replica in its rack, by partition.
-	sentAway map[wal.GroupID]kafka.Offset
+	// sentAway has the last time that the client was sent to another replica, by partition.
+	sentAway map[wal.GroupID]redirect
 	lag      lagTrend
 	pace     fetchPace
 	unsent   atomic.Int64   // see UnsentFetchMemory
@@ -115,13 +114,6 @@ func (c *Client) Close(tell func(*actor.PID, any)) {
 			tell(c.Node.Shares, m)
 		}
 	}
-}
-
-func (c *Client) sendAway(g wal.GroupID, at kafka.Offset) {
-	if c.sentAway == nil { // few clients name a rack
-		c.sentAway = map[wal.GroupID]kafka.Offset{}
-	}
-	c.sentAway[g] = at
 }
 
 func splitAddress(addr string) (host string, port int32) {

@@ -58,7 +58,7 @@ type found struct {
 	hole      bool         // the segments have no records from the offset up to where the client may read
 	token     uint64       // of the request to the replica, 0 if none is under way
 	nearby    kafka.NodeID // in-sync replica in the consumer's rack
-	preferred kafka.NodeID // nearby, if it has the offset that the client asks for; or the leader, if this follower lacks it
+	preferred kafka.NodeID // nearby, if it has the offset that the client asks for; or the leader, if this follower lacks it or lags
 	remote    remoteState
 }
 
@@ -67,6 +67,7 @@ type fetchCall struct {
 	*Call
 	req       *kmsg.FetchRequest
 	im        *cluster.Image
+	rack      string // see consumerRack
 	session   *session
 	partial   bool // incremental response: unchanged partitions are omitted
 	parts     []*fetchPart
@@ -93,6 +94,7 @@ func fetch(c *Call) {
 	req := c.Request.(*kmsg.FetchRequest)
 	f := &fetchCall{Call: c, req: req, im: c.Image()}
 	f.undelayed = f.ignoresDelay()
+	f.rack = f.consumerRack()
 	f.limit = max(int(req.MaxBytes), 0)
 	if most := c.Config().FetchMaxBytes; most > 0 {
 		f.limit = min(f.limit, most)
@@ -186,29 +188,12 @@ func (f *fetchCall) resolve(p *fetchPart) {
 	if p.code == kerror.None && f.refusesDelayed(p.topic) {
 		p.code = kerror.TopicAuthorizationFailed
 	}
-	if p.code == kerror.None && f.readsNearby() {
+	if p.code == kerror.None && f.rack != "" {
 		p.nearby = f.nearby(p)
 	}
-}
-
-// nearby returns an in-sync replica in the consumer's rack, if this node leads the partition and is in
-// another rack (KIP-392). Otherwise it returns NoNode, also for a consumer that was already sent there with
-// this offset: it got no records there, because the segment is damaged, for example.
-func (f *fetchCall) nearby(p *fetchPart) kafka.NodeID {
-	if at, ok := f.Client.sentAway[p.part.Group]; ok && at == p.want.offset {
-		return kafka.NoNode
+	if p.code == kerror.NotLeaderOrFollower { // the replica has moved to another node
+		f.sendBack(p)
 	}
-	v := f.View()
-	l := v.Leader(p.part.Group)
-	if l.Leader != v.NodeID || f.im.Nodes[l.Leader] == nil || f.im.Nodes[l.Leader].Rack == f.req.Rack {
-		return kafka.NoNode
-	}
-	for _, n := range l.InSync {
-		if b, ok := f.broker(f.im.Nodes[n]); ok && b.rack != nil && *b.rack == f.req.Rack {
-			return n
-		}
-	}
-	return kafka.NoNode
 }
 
 // ask sends a fetch to the replica of each partition that may have more data. A replica without any may
@@ -277,7 +262,7 @@ func (f *fetchCall) accept(p *fetchPart, r *message.FetchReply, ok bool) {
 		p.reply = r
 		if r.Elsewhere {
 			p.preferred = p.nearby
-			f.Client.sendAway(p.part.Group, p.want.offset)
+			f.noteRedirect(p)
 		}
 		// Several replies may report the same aborted transaction.
 		p.aborted = message.MergeAborted(p.aborted, r.Aborted, math.MaxInt64)

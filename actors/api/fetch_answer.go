@@ -80,7 +80,7 @@ func (f *fetchCall) answer() {
 
 // news reports whether an incremental response must include the partition.
 func (p *fetchPart) news(x kmsg.FetchResponseTopicPartition) bool {
-	return p.told == nil || x.ErrorCode != 0 || len(p.batches) > 0 || x.DivergingEpoch.Epoch >= 0 || x.PreferredReadReplica >= 0 ||
+	return p.told == nil || x.ErrorCode != 0 || len(p.batches) > 0 || x.DivergingEpoch.Epoch >= 0 || p.preferred != kafka.NoNode ||
 		*p.told != watermarksOf(&x)
 }
 
@@ -96,6 +96,9 @@ func (f *fetchCall) partition(p *fetchPart, leaders map[kafka.NodeID]bool) kmsg.
 	switch p.code {
 	case kerror.None:
 		r := p.reply
+		if p.preferred == kafka.NoNode && f.forgetsFollower(p) {
+			x.PreferredReadReplica = int32(f.View().NodeID)
+		}
 		x.HighWatermark, x.LastStableOffset, x.LogStartOffset = int64(r.HighWatermark), int64(r.LastStable), int64(r.LogStart)
 		extension.SetDelay(&x.UnknownTags, r.Delay)
 		if f.req.IsolationLevel == 1 {
@@ -114,6 +117,10 @@ func (f *fetchCall) partition(p *fetchPart, leaders map[kafka.NodeID]bool) kmsg.
 		// Apache Kafka has an empty list here, not null.
 		x.AbortedTransactions = []kmsg.FetchResponseTopicPartitionAbortedTransaction{}
 	case kerror.NotLeaderOrFollower, kerror.FencedLeaderEpoch:
+		if p.pid == nil && p.preferred != kafka.NoNode { // clients ignore a preferred replica beside an error
+			x.ErrorCode = 0
+			break
+		}
 		if p.part == nil || f.req.Version < 12 {
 			break
 		}

@@ -29,19 +29,28 @@ func (f *fetchCall) unknownPosition(p *fetchPart, r *message.FetchReply) {
 		p.token = confirmLeader(f.Call, p.pid, r.LeaderEpoch, func(leads bool) { f.accept(p, r, leads) })
 		return
 	}
-	// NOT_LEADER_OR_FOLLOWER makes every client refresh its metadata. But KafkaJS, kafka-python and older librdkafka keep
-	// their preferred replica after it, so a consumer that was sent here is sent back in the same way.
-	leader, _ := f.leaderOf(f.im, p.part.Group)
-	if f.readsNearby() && leader != kafka.NoNode && leader != f.View().NodeID {
-		redirect := *r
-		redirect.Reason = kerror.None
-		p.preferred = leader
-		r = &redirect
+	if f.sendBack(p) {
+		back := *r
+		back.Reason = kerror.None
+		r = &back
 	}
 	f.accept(p, r, true)
 }
 
-// readsNearby reports whether the consumer may be sent to a replica in its rack (KIP-392).
-func (f *fetchCall) readsNearby() bool {
-	return f.req.Version >= 11 && f.req.Rack != "" && f.Config().RackAwareReads
+// sendBack names the leader as the consumer's preferred replica, and reports whether that replaces NOT_LEADER_OR_FOLLOWER.
+// That error makes every client refresh its metadata, but KafkaJS, kafka-python and older librdkafka keep their preferred
+// replica after it. A consumer that is still here after it was sent back ignores preferred replicas, and gets the error.
+func (f *fetchCall) sendBack(p *fetchPart) bool {
+	leader, _ := f.leaderOf(f.im, p.part.Group)
+	if f.rack == "" || leader == kafka.NoNode || leader == f.View().NodeID {
+		return false
+	}
+	if last, sent := f.Client.sentAway[p.part.Group]; sent && last.offset == p.want.offset {
+		delete(f.Client.sentAway, p.part.Group)
+		return false
+	}
+	p.preferred = leader
+	p.batches, p.size = nil, 0 // clients differ in whether they use records beside a preferred replica
+	f.noteRedirect(p)
+	return true
 }

@@ -180,13 +180,16 @@ func TestNearbyReplicaAndOffsets(t *testing.T) {
 
 // TestNearbyReplicaThatFails: a consumer that returns to the leader with the offset with which it was sent to
 // the replica in its rack got no records there. The segment may be damaged, for example. The leader then serves
-// it, and sends it there again with the next offset.
+// it for a minute.
 func TestNearbyReplicaThatFails(t *testing.T) {
 	d := newRackedDesk(t)
 	for i, c := range []struct {
 		offset int64
+		after  time.Duration
 		away   bool
-	}{{0, true}, {0, false}, {5, true}, {5, false}, {5, false}, {7, true}} {
+	}{{0, 0, true}, {3, 0, true}, {3, time.Hour, false}, {5, 0, false}, {5, 59 * time.Second, false}, {7, time.Second, true},
+		{7, 0, false}, {7, time.Minute, true}} {
+		d.pass(c.after)
 		req := fetchOf(1, 1000)
 		req.Rack, req.Topics[0].Partitions[0].FetchOffset = "b", c.offset
 		d.request(11, req)

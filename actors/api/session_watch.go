@@ -47,7 +47,7 @@ func byRank(a, b *fetchPart) int { return cmp.Compare(a.rank, b.rank) }
 // beginSession moves the session's active partitions to the fetch. It first activates idle partitions if the request's
 // fetchTerms have changed, or if the metadata image assigns them another replica.
 func (f *fetchCall) beginSession() {
-	s, terms := f.session, fetchTerms{f.req.Version, f.req.IsolationLevel, f.req.Rack, f.undelayed}
+	s, terms := f.session, fetchTerms{f.req.Version, f.req.IsolationLevel, f.rack, f.undelayed}
 	if terms != s.terms || f.im.Index != s.image {
 		for _, p := range s.idleWhere(func(p *fetchPart) bool { return terms != s.terms || f.moved(p) }) {
 			s.activate(p)
