@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
 	"chronik/wal"
@@ -102,4 +104,11 @@ func (f *fetchCall) forgetsFollower(p *fetchPart) bool {
 	v := f.View()
 	self := f.im.Nodes[v.NodeID]
 	return self != nil && self.Rack == f.rack && v.Leader(p.part.Group).Leader != v.NodeID
+}
+
+// mayBeStrandedKafkaJS reports whether a leader is listed as offline too, when another replica is. KafkaJS 2.2 waits five
+// minutes for a preferred replica that is down, because it looks for the leader in that list by mistake. Having found it,
+// it reads from the leader. It sends no software name, and is known only by its Metadata version.
+func (c *Call) mayBeStrandedKafkaJS(req *kmsg.MetadataRequest) bool {
+	return req.Version == 6 && c.mappedRack() != ""
 }

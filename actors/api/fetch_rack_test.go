@@ -1,6 +1,7 @@
 package api
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -9,6 +10,7 @@ import (
 	"chronik/actors/message"
 	"chronik/protocol/config"
 	"chronik/protocol/extension"
+	"chronik/protocol/kafka"
 	"chronik/protocol/kerror"
 )
 
@@ -114,6 +116,31 @@ func TestFollowerNamesItselfOnlyToKafkaPython(t *testing.T) {
 		answer(d, func(_ *message.Fetch, to message.Answered) any { return fetched(to, 1, stored(0, 100)) })
 		if p := answeredFetch(t, d, 11).Topics[0].Partitions[0]; p.PreferredReadReplica != want || len(p.RecordBatches) == 0 {
 			t.Errorf("%s: %+v", software, p)
+		}
+	}
+}
+
+func TestOnlyKafkaJSIsToldThatTheLeaderIsOffline(t *testing.T) {
+	for name, c := range map[string]struct {
+		racks   string
+		version int16
+		online  bool
+		want    []int32
+	}{
+		"KafkaJS":         {"10.0.0.0/8:b", 6, false, []int32{2, 1}},
+		"all nodes up":    {"10.0.0.0/8:b", 6, true, nil},
+		"another version": {"10.0.0.0/8:b", 7, false, []int32{2}},
+		"in no subnet":    {"11.0.0.0/8:b", 6, false, []int32{2}},
+	} {
+		d := newRackedDesk(t)
+		mapRacks(d, c.racks)
+		im := d.Node.View.Image()
+		im.Topics["t"].Partitions[0].Replicas = []kafka.NodeID{1, 2}
+		d.Node.View.SetOnline(2, c.online)
+		call := &Call{Client: d.client}
+		p := call.metadataTopic(im, im.Topics["t"], &kmsg.MetadataRequest{Version: c.version}).Partitions[0]
+		if p.Leader != 1 || !slices.Equal(p.OfflineReplicas, c.want) {
+			t.Errorf("%s: %+v", name, p)
 		}
 	}
 }
