@@ -128,6 +128,7 @@ var otherTests = map[string]proof{
 	"remote.storage.enable":                              {elsewhere: "actors/replica/simtest.TestTierUploadsAndDeletesLocally"},
 	"replica.lag.time.max.ms":                            {elsewhere: "actors/replica/simtest.TestInSyncNeedsProgress"},
 	"replica.selector.class":                             {elsewhere: "cmd/internal/e2e/wire.TestFetchFromFollower"},
+	"client.racks":                                       {elsewhere: "cmd/internal/e2e/clients.TestClientRacks"},
 	"retention.bytes":                                    {elsewhere: "cmd/internal/e2e/wire.TestTopicConfigs"},
 	"retention.ms":                                       {elsewhere: "cmd/internal/e2e/wire.TestTopicConfigs"},
 	"sasl.oauthbearer.groups.claim.name":                 {elsewhere: "cmd/internal/e2e/security.TestGroupsFromTokens"},
