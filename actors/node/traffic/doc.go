@@ -1,7 +1,8 @@
 // Package traffic counts the bytes that cross between racks, by kind and topic. It only counts: nothing in the broker
 // depends on the numbers.
 //
-//   - Owns: a node's Counters, and the bounded Table of counters by topic, which package api uses too.
+//   - Owns: a node's Counters, their Reading for `cluster traffic`, and the bounded Table of counters by topic, which
+//     package api uses too.
 //
 // # Invariants
 //

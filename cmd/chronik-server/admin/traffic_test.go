@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"chronik/actors/node/traffic"
+	"chronik/actors/peerlink/transit"
 	"chronik/protocol/extension"
 )
 
@@ -126,5 +127,11 @@ func TestTrafficSaysWhatIsMissing(t *testing.T) {
 		if _, err := ParseTrafficPrice(price); err == nil {
 			t.Errorf("the price %q is accepted", price)
 		}
+	}
+}
+
+func TestTrafficKnowsTheThresholdsOfNodes(t *testing.T) {
+	if minObject != transit.MinObject || minStoreRate != transit.MinPartitionRate {
+		t.Error("the savings assume other thresholds than package transit has")
 	}
 }
