@@ -60,7 +60,7 @@ func (c *Counters) Read(now time.Duration, cfg *config.Broker, visible func(topi
 	c.mu.Unlock()
 
 	im := c.view.Image()
-	r := &Reading{Rack: c.rack, Started: c.started.UnixNano(), Monotonic: now, NearbyReads: cfg.RackAwareReads || len(cfg.ClientRacks) > 0}
+	r := &Reading{Rack: c.rack, Started: c.started.UnixNano(), Monotonic: now, NearbyReads: cfg.NearbyReads()}
 	other := c.topics.Other.read(otherKey, metric.OtherTopics)
 	var uncounted []*cluster.Partition
 	for id, topic := range im.ByID {
