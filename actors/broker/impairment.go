@@ -17,6 +17,8 @@ const (
 	busyAfter = 1500 * time.Millisecond
 	// syncValidFor is how long the sync time of a log that has fallen idle still counts.
 	syncValidFor = 15 * time.Second
+	// noticeableSync is the sync time from which it matters whether a commit waits for this follower or a faster one.
+	noticeableSync = 5 * time.Millisecond
 	// relayedChecks is the number of consecutive checks after which a relayed peer connection is reported as cut.
 	relayedChecks = 3
 )
@@ -77,7 +79,10 @@ func (x *impairment) check() {
 	x.mesh.Own.Store(own)
 	x.cut.update(x.node.View, own, peers)
 	_, usualTrip := medians(theirTrips)
-	_, usualSync := medians(theirSyncs)
+	fastSync, usualSync := medians(theirSyncs)
+	for _, p := range peers {
+		x.node.View.SetSyncsSlowly(p.Node, p.Status != nil && p.Status.Sync >= max(noticeableSync, slowFactor*fastSync))
+	}
 	if now-x.checked > busyAfter {
 		usualTrip, usualSync = 0, 0
 	}

@@ -39,6 +39,7 @@ type View struct {
 	leaders   byGroup[Leadership]
 	replicas  byGroup[actor.PID]
 	offline   sync.Map // kafka.NodeID -> struct{}: peers whose link is down
+	slowSyncs sync.Map // a set of kafka.NodeID
 	unfit     sync.Map // kafka.NodeID -> struct{}: nodes that should not lead
 	recent    sync.Map // kafka.NodeID -> struct{}: see RecentlyConnected
 
@@ -157,6 +158,15 @@ func (v *View) RecentlyConnected(n kafka.NodeID) bool {
 
 // SetRecentlyConnected records that; only the broker actor calls it.
 func (v *View) SetRecentlyConnected(n kafka.NodeID, recent bool) { mark(&v.recent, n, recent) }
+
+// SyncsSlowly reports whether a peer's log syncs much more slowly than another peer's.
+func (v *View) SyncsSlowly(n kafka.NodeID) bool {
+	_, slow := v.slowSyncs.Load(n)
+	return slow
+}
+
+// SetSyncsSlowly records the result of SyncsSlowly.
+func (v *View) SetSyncsSlowly(n kafka.NodeID, slow bool) { mark(&v.slowSyncs, n, slow) }
 
 // DiskFull reports whether this node's disk is full.
 func (v *View) DiskFull() bool { return v.diskFull.Load() }

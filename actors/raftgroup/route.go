@@ -186,10 +186,12 @@ func (g *Group) selectFollowers(peers []raftnode.Peer, behind func(wal.ReplicaID
 	}
 	// A lower rank stays direct. Among equals that is the first to campaign, which needs the whole log.
 	rank := func(f routed) int {
-		switch {
+		switch view := g.c.Node.View; {
 		case behind(f.id):
-			return 3
+			return 4
 		case f.stalledAt > 0 && now-f.stalledAt < time.Minute:
+			return 3
+		case view.SyncsSlowly(view.Image().NodeByReplica(f.id).ID):
 			return 2
 		case slices.Contains(g.lazy.followers, f.id): // nobody reads from it
 			return 1
