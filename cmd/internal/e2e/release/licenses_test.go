@@ -19,7 +19,7 @@ func checkLicenses(t *testing.T, dir, program string) {
 		t.Fatalf("%s lists no modules", program)
 	}
 	patterns := []string{"go/LICENSE", "uPlot/uPlot.LICENSE", "unicode/LICENSE.unicode", "protobuf-imports/LICENSE",
-		"github.com/minio/minio-go/v7/NOTICE"}
+		"github.com/minio/minio-go/v7/NOTICE", "public-suffix-list/LICENSE", "public-suffix-list/NOTICE"}
 	for _, module := range info.Deps {
 		patterns = append(patterns, module.Path+"/*LICEN[CS]E*")
 	}
