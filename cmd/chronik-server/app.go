@@ -50,7 +50,7 @@ func commands() *command.Command {
 
 // nodeCommand returns a command that runs a node.
 func nodeCommand(name, summary string, mode config.Mode) command.Command {
-	c := command.Command{Name: name, Summary: summary, NodeHelp: helpText,
+	c := command.Command{Name: name, Summary: summary, NodeHelp: nodeHelpText,
 		Local: func(c *cli.Context) error { return node.Serve(c, mode) }}
 	if mode == config.RaftCluster {
 		for _, f := range optionFlags(true) {

@@ -44,8 +44,7 @@ func manualTopics() []string { return slices.Sorted(maps.Keys(manualFiles())) }
 
 // manualIndex is the end of --help.
 func manualIndex() string {
-	return "\nPages of the manual, for chronik-server help TOPIC; begin with index\n  " +
-		strings.Join(term.Wrap(strings.Join(manualTopics(), ", "), 113), "\n  ") + "\n"
+	return "\nPages of the manual, for chronik-server help TOPIC; begin with index\n" + nameList(manualTopics())
 }
 
 // asksForPage reports whether args are "help TOPIC". cli answers "help" and "help COMMAND".
