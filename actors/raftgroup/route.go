@@ -19,6 +19,8 @@ import (
 const (
 	// stallAfter is how long a commit may wait for the direct replicas. It is a tick, less some jitter.
 	stallAfter = 80 * time.Millisecond
+	// avoidFor is how long a follower that has stalled a commit is the last choice for the direct route.
+	avoidFor = 5 * time.Minute
 	// A partition earns a byte of credit for each that it appends, and pays the minimum rate. It starts to use the store
 	// with credit for startSeconds, and stops when none is left.
 	startSeconds, maxSeconds = 2, 4
@@ -50,8 +52,8 @@ type routed struct {
 	id    wal.ReplicaID
 	route message.Route
 	pause transit.Pause
-	// stalledAt is when a commit last waited for this follower while it was direct; 0: never.
-	stalledAt time.Duration
+	// avoidUntil is set when a commit has waited for this follower while it was direct.
+	avoidUntil time.Duration
 }
 
 // Routes returns the group's routes, for reading only. The result may be nil.
@@ -189,7 +191,7 @@ func (g *Group) selectFollowers(peers []raftnode.Peer, behind func(wal.ReplicaID
 		switch view := g.c.Node.View; {
 		case behind(f.id):
 			return 4
-		case f.stalledAt > 0 && now-f.stalledAt < time.Minute:
+		case now < f.avoidUntil:
 			return 3
 		case view.SyncsSlowly(view.Image().NodeByReplica(f.id).ID):
 			return 2
@@ -221,15 +223,25 @@ func (g *Group) directStalled(peers []raftnode.Peer, selected []wal.ReplicaID, n
 	if prompt >= r.needed {
 		return false
 	}
-	// Followers are blamed only if they cause a fallback: one that has just left the store is behind, but not slow.
-	if slices.ContainsFunc(selected, func(id wal.ReplicaID) bool { return r.to(id) == message.RouteStore }) {
-		for i := range r.followers {
-			if f := &r.followers[i]; f.route == message.RouteDirect && peerOf(peers, f.id).Match < r.horizon {
-				f.stalledAt = now
-			}
+	r.blame(peers, selected, now)
+	return true
+}
+
+// blame has the slow direct followers change places with the selected ones, unless those are slow too.
+func (r *Routes) blame(peers []raftnode.Peer, selected []wal.ReplicaID, now time.Duration) {
+	late := func(id wal.ReplicaID) bool { return peerOf(peers, id).Match < r.horizon }
+	slow := func(f routed) bool { return f.route == message.RouteDirect && !slices.Contains(selected, f.id) && late(f.id) }
+	mayBeFaster := func(id wal.ReplicaID) bool { return r.to(id) == message.RouteStore || !late(id) }
+	if !slices.ContainsFunc(r.followers, slow) || !slices.ContainsFunc(selected, mayBeFaster) {
+		return
+	}
+	for i := range r.followers {
+		f := &r.followers[i]
+		f.avoidUntil = 0
+		if slow(*f) {
+			f.avoidUntil = now + avoidFor
 		}
 	}
-	return true
 }
 
 // routeByRaft returns RouteStore if Raft's present state allows that for a follower, or else the fallback.

@@ -33,6 +33,8 @@ const (
 	requestTimeout = 5 * time.Second
 )
 
+var errTimeout = fmt.Errorf("%w: no response within %v", objectstore.ErrUnavailable, requestTimeout)
+
 // parcel is a Sender's message to the Packer: consecutive appends of a stream.
 type parcel struct {
 	stream  *stream
@@ -188,6 +190,9 @@ func (p *Packer) request(job func(context.Context) error, done func(error)) {
 	cancel := p.service.node.Env.Objects.Go(objectstore.Transit, func(ctx context.Context) {
 		err := job(ctx)
 		p.box.Post(func() {
+			if !deadline.Pending() && errors.Is(err, context.Canceled) {
+				err = errTimeout
+			}
 			deadline.Cancel()
 			done(err)
 		})

@@ -2,7 +2,9 @@ package transit
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -236,8 +238,12 @@ func (s *Sender) fallBack(cause message.Route, err error) {
 	s.service.counters.fallbacks[cause].Inc()
 	if err != nil {
 		s.service.failure.Store(&err)
-		s.service.node.Env.Log.Warn("replication through the object store failed; sending appends directly",
-			"peer", int32(s.peer), "duration", (s.pause.until - now).String(), "error", err)
+		level, pause := slog.LevelInfo, s.pause.until-now
+		if pause > firstPause { // a single failure is usual, as on a node that has just started
+			level = slog.LevelWarn
+		}
+		s.service.node.Env.Log.Log(context.Background(), level, "replication through the object store failed; sending appends directly",
+			"peer", int32(s.peer), "duration", pause.String(), "error", err)
 	}
 	var unconfirmed []*message.RaftMessage
 	for _, q := range s.queue {
