@@ -101,7 +101,8 @@ func TestReportOfAnotherTermSendsNoConsumerBack(t *testing.T) {
 }
 
 func TestLeaderRecallsConsumersOfADeadFollower(t *testing.T) {
-	for name, c := range map[string]struct{ mapped, redirected, dies, recalled bool }{
+	for name, c := range map[string]struct{ mapped, redirected, dies, crowded, recalled bool }{
+		"among many replicas":  {mapped: true, redirected: true, dies: true, crowded: true, recalled: true},
 		"stranded":             {mapped: true, redirected: true, dies: true, recalled: true},
 		"without client.racks": {redirected: true, dies: true},
 		"nobody was sent":      {mapped: true, dies: true},
@@ -120,6 +121,9 @@ func TestLeaderRecallsConsumersOfADeadFollower(t *testing.T) {
 			m := fetchOf(0)
 			m.Nearest = f.Replica.Registration()
 			equal(t, name+": sent away", b.fetch(l, m).Wait().Elsewhere, true)
+		}
+		if c.crowded { // such a node lets an idle group quiesce at once
+			l.Actors.Replicas.Store(10_000)
 		}
 		if c.dies {
 			f.Crash(0)

@@ -304,7 +304,7 @@ func readWithSarama(t *testing.T, c *e2e.Cluster, topic string) func() []string 
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { consumer.Close() })
+	t.Cleanup(func() { _ = consumer.Close() })
 	var got valueList
 	for p := range int32(rackPartitions) {
 		partition, err := consumer.ConsumePartition(topic, p, sarama.OffsetOldest)
