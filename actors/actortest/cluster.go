@@ -155,7 +155,7 @@ func (n *Node) Start() {
 	}
 	h, err := broker.Start(broker.Options{Settings: &settings, Env: e, Runtime: n.runtime(), Metrics: metrics.NewSet(), NoSync: n.NoSync,
 		WAL: k.WAL, FlushBytes: k.FlushBytes, KeepBytes: k.KeepBytes, SnapshotEvery: k.SnapshotEvery, TableFileBytes: k.TableFileBytes, Probe: n.probe,
-		Budget: budget.Budget{Bytes: k.Memory}, Restart: n.restart})
+		Budget: budget.Budget{Bytes: k.Memory}, Restart: n.restart, Transit: k.Transit})
 	if n.Disk.Capacity > 0 && errors.Is(err, syscall.ENOSPC) {
 		n.crash("no room to start: "+err.Error(), 1)
 		return

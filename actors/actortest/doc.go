@@ -48,6 +48,9 @@
 //   - The object store (objectstore.go): requests that are slow, fail, stop halfway or take effect after they
 //     have failed; outages. Its jobs are coroutines (jobs.go).
 //
+//   - In a third of the seeds, three racks (racks.go): consumers read nearby, object.store.replication changes, and
+//     its objects vanish, are swapped or are corrupt.
+//
 //   - Leadership that is handed over (faults.go), and partitions that move (mover.go).
 //
 //   - Bits that rot in the segments and the log of one node, in every third seed (damager.go); lost disks
@@ -110,6 +113,9 @@
 //	a table has what a read_committed consumer reads, once;     iceberg.go, every second and at the end
 //	  retention and compaction wait for it; snapshots have
 //	  their files, and unused files go
+//	appends travel through the object store, and leave          racks.go, at the end
+//	  nothing there
+//	… in order and once, whatever the store does                racks_test.go
 //	a partition ends up where it was last moved                 mover.go, at the end
 //	every request gets one response, in order, or a closed      client.go, at each response
 //	  connection

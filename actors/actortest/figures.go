@@ -35,6 +35,9 @@ type Figures struct {
 	Points       int `is:"restore points checked"`
 	Rows         int `is:"rows of tables compared"`
 	Delayed      int `is:"delayed records read"`
+	Nearby       int `is:"reads from preferred replicas"`
+	Carried      int `is:"bytes replicated through the object store"`
+	Tampered     int `is:"transit objects lost, swapped or corrupted"`
 }
 
 // Add adds the figures of another run.

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"chronik/actors/peerlink/transit"
 	"chronik/protocol/config"
 	"chronik/wal"
 )
@@ -34,6 +35,8 @@ type Knobs struct {
 	Tables                map[string]string // the configs that give topics tables; see Cluster.UseTables
 	TableFileBytes        int64
 	Delay                 time.Duration // of the topic that Delayed checks; 0 for none
+	Racks                 bool          // see Cluster.UseRacks
+	Transit               transit.Sizes
 }
 
 // usual returns the knobs for tests of single packages and for scripts of clusters.

@@ -95,6 +95,7 @@ var matrixFixtures = map[string]func(*testing.T) *matrixFixture{
 		r.put("data/segments/scrub", []byte("CHRONIKS"+string(make([]byte, 25))+"\x33\x50\xaf\xaf")) // between two passes
 		r.put("data/id-taken", []byte("2"))
 		r.put("data/lock", []byte{})
+		r.put("transit/1/leftover", []byte("encrypted appends"))
 		return r.freeze()
 	},
 	"repaired": func(t *testing.T) *matrixFixture {

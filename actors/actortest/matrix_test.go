@@ -63,6 +63,7 @@ var storedKinds = []storedKind{
 	kindRow("claim", `owner/[^/]+/claim-.*`, "single three"),
 	kindRow("notice", `owner/[^/]+/copy-.*`, "fenced"),
 	kindRow("marker", `owner/[^/]+/[0-9a-f]+`, "single three"),
+	kindRow("transit", `transit/\d+/[^/]+`, "leftovers"),
 	kindRow("tiered", `segments/.*/\d+-\d+-[0-9a-f]+(\.era\d+)?(\.branch\d+)?`, "single three"),
 	kindRow("page", `segments/.*\.index\d`, "single three"),
 	kindRow("topic-tombstone", `segments/[^/]+/-deleted`, "deleting"),

@@ -1,6 +1,7 @@
 package actortest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -16,6 +17,7 @@ type network struct {
 	world *World
 	node  *Node
 	net   *Network
+	host  string // the source of its connections; "" for a name that is no IP address
 }
 
 // Network is the simulated network of a world, with listeners by address, and links that can be cut.
@@ -116,7 +118,8 @@ func (n *network) Dial(addr string, timeout time.Duration, done func(env.Socket,
 			})
 			return
 		}
-		here := &socket{net: n.net, node: n.node, id: from, local: fmt.Sprintf("sim-%d:%d", from, 40000+n.net.dials%20000), remote: addr, alive: alive}
+		host := cmp.Or(n.host, fmt.Sprintf("sim-%d", from))
+		here := &socket{net: n.net, node: n.node, id: from, local: fmt.Sprintf("%s:%d", host, 40000+n.net.dials%20000), remote: addr, alive: alive}
 		there := &socket{net: n.net, node: l.node, id: l.node.ID, local: addr, remote: here.local, alive: (&network{world: n.world, node: l.node, net: n.net}).aliveFunc()}
 		here.peer, there.peer = there, here
 		n.net.dials++

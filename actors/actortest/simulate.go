@@ -1,6 +1,7 @@
 package actortest
 
 import (
+	"slices"
 	"testing"
 	"testing/cryptotest"
 	"time"
@@ -49,6 +50,9 @@ func (c *Cluster) vary() {
 	if c.Seed%7 == 6 || c.Seed%14 == 5 {
 		c.UseTables()
 	}
+	if len(c.Nodes) > 1 && slices.Contains([]uint64{0, 2, 5, 6}, c.Seed%11) {
+		c.UseRacks()
+	}
 }
 
 // size returns the number of nodes in a seed's cluster.
@@ -68,11 +72,13 @@ func run(t *testing.T, c *Cluster) Figures {
 	var backups *Backups
 	var tables *TableChecker
 	var delayed *Delayed
+	var replication *StoreReplication
 	rots := c.Rots()
 	c.NewClient("admin").CreateTopic("t", partitions, int16(min(3, len(c.Nodes))), func() {
 		w = NewWorkload(c, "t", partitions, 2)
 		backups, tables = WatchBackups(w), WatchTables(w)
 		delayed = WatchDelay(w)
+		replication = VaryReplication(w)
 		if rots {
 			d = NewDamager(w)
 		}
@@ -82,7 +88,8 @@ func run(t *testing.T, c *Cluster) Figures {
 	}
 	f := NewFaults(c)
 	enough := func() bool {
-		return c.Messages >= floorMessages && f.Count >= floorFaults && c.Lost > 0 && w.Acked >= floorAcked && inv.Elections >= partitions+1+floorLeaders
+		return c.Messages >= floorMessages && f.Count >= floorFaults && c.Lost > 0 && w.Acked >= floorAcked && inv.Elections >= partitions+1+floorLeaders &&
+			replication.reachedFloor()
 	}
 	if c.Violation == nil && !c.RunUntil(10*time.Minute, enough) {
 		c.Fail("the floors were not reached: %d messages, %d faults, %d acknowledged", c.Messages, f.Count, w.Acked)
@@ -114,17 +121,20 @@ func run(t *testing.T, c *Cluster) Figures {
 		d.Verify()
 	}
 	rows, waited := tables.Verify(f.Full > 0), delayed.Verify()
+	carried, tampered := replication.Verify()
 	if w != nil && c.Violation == nil {
 		w.PowerCut()
 	}
 	x := Figures{Messages: c.Messages, Faults: f.Count, Resets: f.Resets, Jumps: f.Jumps, Full: f.Full, Lost: c.Lost, Elections: inv.Elections, Compactions: inv.Compactions, Checked: c.Disks.Checked, Disks: c.Disks.Read}
 	x.Rows, x.Delayed = rows, waited
+	x.Carried, x.Tampered = carried, tampered
 	x.Slow, x.Outlasted = f.Slow, f.Outlasted
 	x.Tiered, x.Points = c.Disks.Tiered, backups.Verify()
 	if d != nil {
 		x.Flips, x.Refused = d.Flips, d.Refused
 	}
 	if w != nil {
+		x.Nearby = w.Nearby
 		x.Reread, x.Transactions = w.again.Reads, w.Transactions()
 		if w.sharing != nil {
 			x.Delivered, x.Accepted = w.sharing.Delivered, w.sharing.Accepted

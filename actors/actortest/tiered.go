@@ -8,6 +8,7 @@ import (
 	"chronik/actors/objectstore"
 	"chronik/actors/replica"
 	"chronik/protocol/batch"
+	"chronik/protocol/config"
 	"chronik/wal/remote"
 	"chronik/wal/segment"
 	"chronik/wal/tier"
@@ -30,10 +31,13 @@ func (c *Cluster) Tier() {
 	}
 }
 
-// withStore adds the configs of tables and of tiered storage, if the cluster uses them. Compacted topics are not tiered.
+// withStore adds the configs of tables, tiered storage and replication, if the cluster uses them. Compacted topics are not tiered.
 func (c *Cluster) withStore(configs map[string]string) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, c.Knobs.Tables)
+	if c.Knobs.Racks {
+		all[config.ObjectStoreReplication] = c.drawMode()
+	}
 	if configs["cleanup.policy"] == "" {
 		maps.Copy(all, c.Knobs.Tier)
 	}
@@ -41,9 +45,9 @@ func (c *Cluster) withStore(configs map[string]string) map[string]string {
 	return all
 }
 
-// storeOutage starts an object store outage on one call in ten, if the cluster uses tiering or tables.
+// storeOutage starts an object store outage on one call in ten, if the cluster uses tiering, tables or racks.
 func (f *Faults) storeOutage() {
-	if (f.c.Knobs.Tier != nil || f.c.Knobs.Tables != nil) && f.c.Rand.IntN(10) == 0 {
+	if (f.c.Knobs.Tier != nil || f.c.Knobs.Tables != nil || f.c.Knobs.Racks) && f.c.Rand.IntN(10) == 0 {
 		f.c.Objects.Outage(f.between(500*time.Millisecond, 4*time.Second))
 	}
 }

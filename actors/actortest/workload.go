@@ -26,6 +26,8 @@ type Workload struct {
 	Topic string
 	Acked int // records
 	Read  int // records, by the consumers that run during the faults
+	// Nearby counts the responses with records from a replica that the leader had preferred.
+	Nearby int
 
 	c          *Cluster
 	partitions int
@@ -179,18 +181,31 @@ type Consumer struct {
 	offset    int64
 	values    []string
 	addr      string
+	preferred bool // addr is that of a preferred replica
 	high      int64
 }
 
 func newConsumer(w *Workload, partition int32) *Consumer {
 	c := &Consumer{w: w, client: w.c.NewClient(fmt.Sprintf("consumer-%d", partition)), partition: partition}
+	if w.c.Knobs.Racks {
+		c.client.MoveToRack(int(partition) % racks)
+	}
 	c.fetch()
 	return c
 }
 
 func (c *Consumer) again() {
-	c.addr = ""
+	c.addr, c.preferred = "", false
 	c.w.c.After(pause, c.fetch)
+}
+
+// idle pauses after an empty response.
+func (c *Consumer) idle() {
+	if c.preferred {
+		c.w.c.After(pause, c.fetch)
+	} else {
+		c.again()
+	}
 }
 
 func (c *Consumer) fetch() {
@@ -237,8 +252,16 @@ func (c *Consumer) answered(p kmsg.FetchResponseTopicPartition) {
 		return
 	}
 	c.high = max(c.high, p.HighWatermark)
+	if p.PreferredReadReplica >= 0 { // it never expires here, so a follower that falls behind must send its consumers back
+		c.addr, c.preferred = KafkaAddr(int(p.PreferredReadReplica)), true
+		c.fetch()
+		return
+	}
+	if c.preferred && len(p.RecordBatches) > 0 {
+		c.w.Nearby++
+	}
 	if len(p.RecordBatches) == 0 && c.w.c.Knobs.FetchWait == 0 {
-		c.again()
+		c.idle()
 		return
 	}
 	if err := c.take(p.RecordBatches); err != nil {

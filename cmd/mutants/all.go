@@ -23,7 +23,7 @@ var mutants = slices.Concat(
 	icebergMutants, rewriteMutants,
 	previewMutants,
 	backupMutants,
-	storeMutants,
+	storeMutants, transitMutants,
 	operatorMutants,
 	registryMutants, validationMutants,
 	promotionMutants,
