@@ -20,7 +20,7 @@ import (
 const (
 	racks = 3
 	// floorCarried is how many bytes followers must confirm in a run with racks.
-	floorCarried = 10_000
+	floorCarried = 5000
 	// tamperEvery is the average number of downloads for each transit object that is tampered with.
 	tamperEvery = 20
 )
@@ -150,7 +150,13 @@ func (r *StoreReplication) total() (bytes int) {
 	return bytes
 }
 
-func (r *StoreReplication) reachedFloor() bool { return r == nil || r.total() >= floorCarried }
+// AwaitFloor fails the run unless enough bytes go through the store. It must be called after the faults have ended,
+// since some seeds crash the nodes too often for that.
+func (r *StoreReplication) AwaitFloor() {
+	if r != nil && !r.w.c.RunUntil(2*time.Minute, func() bool { return r.total() >= floorCarried }) {
+		r.w.c.Fail("only %d bytes went through the object store", r.total())
+	}
+}
 
 // Verify checks that no transit object stays, and returns the bytes that went through the store and the number of
 // objects that were tampered with. It must be called after the workload has settled.

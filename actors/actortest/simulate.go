@@ -88,8 +88,7 @@ func run(t *testing.T, c *Cluster) Figures {
 	}
 	f := NewFaults(c)
 	enough := func() bool {
-		return c.Messages >= floorMessages && f.Count >= floorFaults && c.Lost > 0 && w.Acked >= floorAcked && inv.Elections >= partitions+1+floorLeaders &&
-			replication.reachedFloor()
+		return c.Messages >= floorMessages && f.Count >= floorFaults && c.Lost > 0 && w.Acked >= floorAcked && inv.Elections >= partitions+1+floorLeaders
 	}
 	if c.Violation == nil && !c.RunUntil(10*time.Minute, enough) {
 		c.Fail("the floors were not reached: %d messages, %d faults, %d acknowledged", c.Messages, f.Count, w.Acked)
@@ -105,6 +104,7 @@ func run(t *testing.T, c *Cluster) Figures {
 		if c.Violation == nil && len(c.Nodes) > 1 && c.Seed%4 < 2 {
 			f.CheckLiveness(w, !rots)
 		}
+		replication.AwaitFloor()
 		w.Stop()
 		if c.Violation == nil && !settles(c, w) {
 			for _, l := range append(c.Describe(2, 3, 4, 5), w.Stuck()...) {
