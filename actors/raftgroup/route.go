@@ -230,7 +230,9 @@ func (g *Group) directStalled(peers []raftnode.Peer, selected []wal.ReplicaID, n
 // blame has the slow direct followers change places with the selected ones, unless those are slow too.
 func (r *Routes) blame(peers []raftnode.Peer, selected []wal.ReplicaID, now time.Duration) {
 	late := func(id wal.ReplicaID) bool { return peerOf(peers, id).Match < r.horizon }
-	slow := func(f routed) bool { return f.route == message.RouteDirect && !slices.Contains(selected, f.id) && late(f.id) }
+	slow := func(f routed) bool {
+		return f.route == message.RouteDirect && !slices.Contains(selected, f.id) && late(f.id)
+	}
 	mayBeFaster := func(id wal.ReplicaID) bool { return r.to(id) == message.RouteStore || !late(id) }
 	if !slices.ContainsFunc(r.followers, slow) || !slices.ContainsFunc(selected, mayBeFaster) {
 		return
