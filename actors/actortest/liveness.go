@@ -95,11 +95,13 @@ func (w *Workload) mayNeed(without *Node, partition int) bool {
 	})
 }
 
-// hidden describes a running node that another node considers offline, or returns "".
+// hidden describes a running member that another one considers offline, or returns "". A node that has lost its disk
+// gets no relay until it is admitted again.
 func (c *Cluster) hidden() string {
+	member := func(n *Node) bool { return n.Handle != nil && n.Handle.Node.Self() != 0 }
 	for _, n := range c.Nodes {
 		for _, other := range c.Nodes {
-			if v := n.View(); v != nil && other.alive && !v.Online(kafka.NodeID(other.ID)) {
+			if member(n) && member(other) && !n.View().Online(kafka.NodeID(other.ID)) {
 				return fmt.Sprintf("node %d takes node %d for offline", n.ID, other.ID)
 			}
 		}
