@@ -4,6 +4,7 @@ package actortest
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -108,7 +109,7 @@ func newRackScene(t *testing.T, seed uint64, nodes int, mode config.StoreReplica
 		r.producers = append(r.producers, c.NewClient("producer"))
 	}
 	r.produce(load.every)
-	r.awaitStore()
+	r.awaitStore(3 * time.Second)
 	return r
 }
 
@@ -197,6 +198,9 @@ func (r *rackScene) measure(d time.Duration) {
 func (x *rackCounts) crossings() float64 { return float64(x.crossed) / float64(x.produced) }
 
 func (x *rackCounts) percentile(p int) time.Duration {
+	if len(x.latencies) == 0 {
+		return math.MaxInt64
+	}
 	return slices.Sorted(slices.Values(x.latencies))[(len(x.latencies)-1)*p/100]
 }
 
@@ -215,14 +219,17 @@ func (r *rackScene) directCopies() float64 {
 }
 
 // awaitStore runs until the store has carried its share for a second.
-func (r *rackScene) awaitStore() {
+func (r *rackScene) awaitStore(within time.Duration) {
 	r.t.Helper()
-	r.Await("replication through the store", func() bool {
+	for range within / time.Second {
 		puts := r.c.Objects.Requests[objectstore.OpPut]
 		r.measure(time.Second)
-		return r.produced > 0 && r.crossings() < r.directCopies()+0.4 && r.c.Objects.Requests[objectstore.OpPut] > puts+2
-	})
-	r.measure(time.Second)
+		if r.produced > 0 && r.crossings() < r.directCopies()+0.4 && r.c.Objects.Requests[objectstore.OpPut] > puts+2 {
+			r.measure(time.Second)
+			return
+		}
+	}
+	r.t.Fatalf("the store is not used after %v: %v", within, &r.rackCounts)
 }
 
 // metric sums the series of all running nodes that begin with prefix.
@@ -321,7 +328,7 @@ func TestStoreReplicationOutlastsTheStore(t *testing.T) {
 					t.Error(&r.rackCounts)
 				}
 				r.c.Objects.Down, r.c.Objects.Latency, r.c.Objects.Before = false, healthy.Latency, nil
-				r.awaitStore()
+				r.awaitStore(time.Minute)
 				r.finish()
 			})
 		}
@@ -364,7 +371,7 @@ func TestStoreReplicationProbesDirectly(t *testing.T) {
 	if r.rejected == 0 || r.storedAgain > 0 || r.failed > 0 {
 		t.Error(&r.rackCounts)
 	}
-	r.awaitStore()
+	r.awaitStore(time.Minute)
 	r.finish()
 }
 
@@ -408,7 +415,7 @@ func TestStoreReplicationFollowsChanges(t *testing.T) {
 				if refusedFor := time.Duration(r.failed) * lightLoad.every; max(refusedFor, r.percentile(100)) > 2*time.Second {
 					t.Error(&r.rackCounts)
 				}
-				r.awaitStore()
+				r.awaitStore(time.Minute)
 				r.measure(3 * time.Second)
 				r.expectOrderly()
 				r.finish()
