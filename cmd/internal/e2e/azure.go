@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -78,6 +79,14 @@ func (a *Azurite) URL(prefix string) string { return "az://" + AzureContainer + 
 // Env returns the variables with which a node reaches the emulator.
 func (a *Azurite) Env() []string {
 	return []string{"AZURE_STORAGE_CONNECTION_STRING=" + a.ConnectionString()}
+}
+
+// Proxy starts a proxy in front of the emulator, and returns the account behind it.
+func (a *Azurite) Proxy(t testing.TB) (*Azurite, *S3Proxy) {
+	t.Helper()
+	path := "/" + a.Account
+	proxy := (&S3{Endpoint: strings.TrimSuffix(a.Endpoint, path)}).Proxy(t)
+	return &Azurite{Account: a.Account, Endpoint: proxy.Endpoint + path}, proxy
 }
 
 // CopyToOther copies a prefix to the second account.

@@ -5,7 +5,7 @@
 //	clients      real clients, groups, transactions
 //	durability   kills, power cuts, corrupt and full disks
 //	replication  membership, leadership, reassignment
-//	objectstore  tiered storage, backup, restore
+//	objectstore  tiered storage, backup, restore, replication through the store
 //	tables       Iceberg tables, read by query engines
 //	links        cluster links from Apache Kafka
 //	security     TLS, SASL, ACLs
@@ -28,6 +28,7 @@
 //	java.go            runs the official Java tools
 //	kafka.go           starts Apache Kafka for comparison
 //	kafka_source.go    starts one of its releases as the source of a link
+//	zones.go           starts three nodes in three racks, with an object store
 //	figures.go         collects measurements for `task figures`
 //
 // # Invariants

@@ -120,12 +120,14 @@ func (s *S3) Open(t testing.TB, url string, more ...string) objectstore.Store {
 // S3Proxy is an S3 whose faults a test may change at any time.
 type S3Proxy struct {
 	S3
-	// Latency, a time.Duration, is added to each request.
-	Latency atomic.Int64
+	// Latency, a time.Duration, is added to each request. PutLatency is added to each PUT, on top of that.
+	Latency, PutLatency atomic.Int64
 	// Throttle is how many of the next requests get 503 SlowDown. ThrottleEvery, if not 0, adds each nth request.
 	Throttle, ThrottleEvery atomic.Int64
 	// Down closes each connection without a response.
 	Down atomic.Bool
+	// Refusal, if not 0, is the status of each response.
+	Refusal atomic.Int64
 	// Requests counts all requests, Throttled those that got SlowDown.
 	Requests, Throttled atomic.Int64
 	// Observe, if set, sees each request before it is passed on.
@@ -165,8 +167,16 @@ func (p *S3Proxy) admit(w http.ResponseWriter, r *http.Request) bool {
 		(*observe)(r)
 	}
 	objectstore.Goroutines{}.Sleep(r.Context(), time.Duration(p.Latency.Load()))
+	if r.Method == http.MethodPut {
+		objectstore.Goroutines{}.Sleep(r.Context(), time.Duration(p.PutLatency.Load()))
+	}
 	if p.Down.Load() {
 		panic(http.ErrAbortHandler)
+	}
+	if status := p.Refusal.Load(); status != 0 {
+		_, _ = io.Copy(io.Discard, r.Body)
+		w.WriteHeader(int(status))
+		return false
 	}
 	every := p.ThrottleEvery.Load()
 	if (every > 0 && n%every == 0) || (p.Throttle.Load() > 0 && p.Throttle.Add(-1) >= 0) {
