@@ -38,7 +38,7 @@ func benchRows() []experiment {
 		neighboursRow(), replicaMoveRow(), uploadRow(), manyReadersRow(), oneReaderRow(), backupRateRow(),
 		tablesRow(), cloudRow(), rebuildRow(), singleActorsRow(), writeAmplificationRow(), diskThroughputRow(), manyPartitionsRow(),
 		restProxyRow(), startUpRow(), clusterRow(), clusterLatencyRow(), replicatedClientsRow(), keyedRateRow(),
-		slowPartitionsRow(), slowKafkaRow(), failoverRow(), tableBacklogRow(), rollingRestartRow(),
+		zonesRow(), slowPartitionsRow(), slowKafkaRow(), failoverRow(), tableBacklogRow(), rollingRestartRow(),
 		linkCopyRow(), linkLagRow(), linkLimitsRow(), linkIdleRow()}
 }
 
