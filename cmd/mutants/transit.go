@@ -14,7 +14,8 @@ var transitMutants = []mutant{
 	{"TRANSIT", "a group's fallback skips an append", "actors/peerlink/transit/sender.go",
 		"	return appends\n", "	return appends[:len(appends)-1]\n", transitTests},
 	{"TRANSIT", "a probe goes through the store", "actors/raftgroup/route.go",
-		"p.Streaming && !p.Learner", "!p.Learner", transitTests},
+		"after every heartbeat\n		return message.RouteBehind", "after every heartbeat\n		return message.RouteStore",
+		[]string{"-count=1 -run TestStoreReplicationProbesDirectly ./actors/actortest"}},
 	{"TRANSIT", "objects are left to the sweep", "actors/peerlink/transit/packer.go",
 		"return objects.Delete(ctx, key)", "return objects.Admit(ctx, objectstore.OpDelete, key)", transitTests},
 }
