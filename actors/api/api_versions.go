@@ -17,6 +17,7 @@ func apiVersions(c *Call) {
 	req := c.Request.(*kmsg.ApiVersionsRequest)
 	c.noteClientID()
 	c.Client.begun, c.Client.referable = true, req.Version == kafkaJSHandshake
+	c.Client.notKafkaJS = req.Version != kafkaJSHandshake
 	resp := kmsg.NewPtrApiVersionsResponse()
 	if req.Version >= 3 {
 		if !softwareName.MatchString(req.ClientSoftwareName) || !softwareName.MatchString(req.ClientSoftwareVersion) {

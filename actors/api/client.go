@@ -58,7 +58,7 @@ type Client struct {
 	cold     int64 // bytes charged to Shared.coldBytes for unfinished fetches
 	// recompressed is the client's part of Shared.recompressed. Replicas decrease it.
 	recompressed atomic.Int64
-	// sentAway has the last time that the client was sent to another replica, by partition.
+	// sentAway has the client's last redirect to another replica, by partition.
 	sentAway map[wal.GroupID]redirect
 	lag      lagTrend
 	pace     fetchPace
@@ -66,7 +66,8 @@ type Client struct {
 	fetching *fetchActivity // nil until the first fetch
 	begun    bool           // it has sent a request other than those of SASL
 	// referable is set if the client can be sent to other brokers, until it gets usable metadata; see referral.go.
-	referable bool
+	referable  bool
+	notKafkaJS bool // its ApiVersions request says so
 
 	gate      *gate.Gate
 	verdicts  gate.Cache

@@ -2,6 +2,7 @@ package api
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -106,9 +107,20 @@ func (f *fetchCall) forgetsFollower(p *fetchPart) bool {
 	return self != nil && self.Rack == f.rack && v.Leader(p.part.Group).Leader != v.NodeID
 }
 
+// leaveDeadFollowers begins the software names of clients that return to the leader when their preferred replica is down.
+// franz-go does not, and its users may give it any name.
+var leaveDeadFollowers = []string{"apache-kafka-java", "librdkafka", "confluent-kafka", "sarama", "kafka-python"}
+
+// needsNewEpoch reports whether the consumer may stay with a dead follower until the leader epoch changes.
+func (f *fetchCall) needsNewEpoch() bool {
+	software := f.Client.Software
+	leaves := slices.ContainsFunc(leaveDeadFollowers, func(name string) bool { return strings.HasPrefix(software, name) })
+	return software != "" && !leaves && len(f.Config().ClientRacks) > 0
+}
+
 // mayBeStrandedKafkaJS reports whether a leader is listed as offline too, when another replica is. KafkaJS 2.2 waits five
 // minutes for a preferred replica that is down, because it looks for the leader in that list by mistake. Having found it,
-// it reads from the leader. It sends no software name, and is known only by its Metadata version.
+// it reads from the leader. It sends no software name, and is known only by its request versions.
 func (c *Call) mayBeStrandedKafkaJS(req *kmsg.MetadataRequest) bool {
-	return req.Version == 6 && c.mappedRack() != ""
+	return req.Version == kafkaJSMetadata && !c.Client.notKafkaJS && c.mappedRack() != ""
 }

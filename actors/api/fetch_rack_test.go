@@ -120,23 +120,43 @@ func TestFollowerNamesItselfOnlyToKafkaPython(t *testing.T) {
 	}
 }
 
+func TestOnlyUnknownClientsNeedANewEpoch(t *testing.T) {
+	d := newRackedDesk(t)
+	f := &fetchCall{Call: &Call{Client: d.client}}
+	d.client.Software = "kgo 1.22"
+	if f.needsNewEpoch() {
+		t.Error("a new epoch without client.racks")
+	}
+	mapRacks(d, "10.0.0.0/8:b")
+	for software, want := range map[string]bool{"kgo 1.22": true, "own-name 1": true, "": false, "apache-kafka-java 4.4.0": false,
+		"confluent-kafka-python 2.16.0-rdkafka-2.16.0": false} {
+		d.client.Software = software
+		if f.needsNewEpoch() != want {
+			t.Errorf("%q: want %v", software, want)
+		}
+	}
+}
+
 func TestOnlyKafkaJSIsToldThatTheLeaderIsOffline(t *testing.T) {
 	for name, c := range map[string]struct {
 		racks   string
 		version int16
 		online  bool
+		other   bool // it has sent another version of ApiVersions
 		want    []int32
 	}{
-		"KafkaJS":         {"10.0.0.0/8:b", 6, false, []int32{2, 1}},
-		"all nodes up":    {"10.0.0.0/8:b", 6, true, nil},
-		"another version": {"10.0.0.0/8:b", 7, false, []int32{2}},
-		"in no subnet":    {"11.0.0.0/8:b", 6, false, []int32{2}},
+		"KafkaJS":         {"10.0.0.0/8:b", 6, false, false, []int32{2, 1}},
+		"kafka-go":        {"10.0.0.0/8:b", 6, false, true, []int32{2}},
+		"all nodes up":    {"10.0.0.0/8:b", 6, true, false, nil},
+		"another version": {"10.0.0.0/8:b", 7, false, false, []int32{2}},
+		"in no subnet":    {"11.0.0.0/8:b", 6, false, false, []int32{2}},
 	} {
 		d := newRackedDesk(t)
 		mapRacks(d, c.racks)
 		im := d.Node.View.Image()
 		im.Topics["t"].Partitions[0].Replicas = []kafka.NodeID{1, 2}
 		d.Node.View.SetOnline(2, c.online)
+		d.client.notKafkaJS = c.other
 		call := &Call{Client: d.client}
 		p := call.metadataTopic(im, im.Topics["t"], &kmsg.MetadataRequest{Version: c.version}).Partitions[0]
 		if p.Leader != 1 || !slices.Equal(p.OfflineReplicas, c.want) {

@@ -77,6 +77,7 @@ type Fetch struct {
 	ReadCommitted    bool
 	Follower         bool // the consumer may read from a follower (KIP-392)
 	Undelayed        bool // ignore delivery.delay.ms
+	NeedsNewEpoch    bool // the consumer leaves a dead preferred replica only when the leader epoch changes
 	// Nearest is the registration number of the node that the consumer prefers to read from, or 0.
 	Nearest wal.ReplicaID
 	// Watch, if set, also ends the wait when the replica's watermarks differ from these. The reply is sent before

@@ -85,7 +85,7 @@
 //
 //  18. A follower never tells a consumer that its position is beyond the log, or diverges from it (fetch.go).
 //     With nearby reads, it serves no consumer while its leader reports it out of sync (lagging.go).
-//     With client.racks, a leader hands over when a follower to which it has sent consumers is gone.
+//     A leader starts a new epoch when a follower is gone whose consumers need one to return.
 //
 // # Parts
 //

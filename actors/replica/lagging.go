@@ -47,24 +47,21 @@ func (r *Replica) tickLagging(ctx actor.Context, v *view) {
 	}
 }
 
-// franz-go retries a preferred replica that is down for 30 minutes, unless the leader epoch changes. client.racks
-// redirects consumers that never asked for it, so a leader that has sent any to a node hands over when that node is gone.
+// franz-go retries a preferred replica that is down for 30 minutes, unless the leader epoch changes. So a leader that has
+// sent such consumers to a follower has itself elected again when that follower is gone.
 
-const (
-	// recallTicks is how long the node must be disconnected, and the time between attempts to hand over.
-	recallTicks = 20
-	// recallAttempts is low because writes wait during each attempt.
-	recallAttempts = 3
-)
+// A new epoch begins when the follower's node has been disconnected for strandedTicks. Partitions add up to staggerTicks,
+// so that their elections do not coincide.
+const strandedTicks, staggerTicks = 20, 10
 
-// redirected is what a leader knows of the consumers that it has sent to a follower in this term.
+// redirected is what a leader knows of the consumers with NeedsNewEpoch that it has sent to a follower in this term.
 type redirected struct {
 	sent   bool
-	absent uint8 // ticks since the follower's node disconnected, up to the last attempt
+	absent uint8 // ticks since the follower's node disconnected
 }
 
-// noteRedirect records that a fetch may be sent to the replica on a node.
-func (s *inSync) noteRedirect(node wal.ReplicaID) {
+// expectRedirect records that such a consumer is about to be sent to the replica on a node.
+func (s *inSync) expectRedirect(node wal.ReplicaID) {
 	for i := range s.others {
 		if o := &s.others[i]; o.id.Registration() == node {
 			o.redirected.sent = true
@@ -72,25 +69,24 @@ func (s *inSync) noteRedirect(node wal.ReplicaID) {
 	}
 }
 
-// strands reports whether consumers may wait at a follower that is gone, and the leader has attempts left to recall them.
+// strands reports whether consumers may wait at a follower that is gone.
 func (r *Replica) strands(o seen) bool {
-	trying := o.redirected.sent && o.redirected.absent < recallTicks*recallAttempts
-	return trying && r.o.Node.Link(o.id) == nil && len(r.o.Node.Config().ClientRacks) > 0
+	return o.redirected.sent && r.o.Node.Link(o.id) == nil && slices.Contains(r.log.conf().GetVoters(), uint64(o.id))
 }
 
-// tickRecall starts a new leader epoch for stranded consumers.
-func (r *Replica) tickRecall(ctx actor.Context) {
+// tickStranded starts a new leader epoch for stranded consumers.
+func (r *Replica) tickStranded() {
 	for i := range r.isr.others {
 		o := &r.isr.others[i]
-		switch {
-		case r.strands(*o):
-			o.redirected.absent++
-			if o.redirected.absent%recallTicks == 0 {
-				r.g.Transfer(ctx, 0)
-				return
-			}
-		case o.redirected.absent > 0 && r.o.Node.Link(o.id) != nil:
+		if !r.strands(*o) {
 			o.redirected.absent = 0
+			continue
+		}
+		o.redirected.absent++
+		if o.redirected.absent >= strandedTicks+uint8(r.o.Group%staggerTicks) {
+			o.redirected = redirected{}
+			r.g.RaiseTerm(r.g.Role().Term + 1)
+			return
 		}
 	}
 }

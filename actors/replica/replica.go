@@ -327,8 +327,8 @@ func (r *Replica) started(ctx actor.Context) {
 }
 
 func (r *Replica) fetch(ctx actor.Context, m *message.Fetch) {
-	if m.Nearest != 0 {
-		r.isr.noteRedirect(m.Nearest)
+	if m.NeedsNewEpoch {
+		r.isr.expectRedirect(m.Nearest)
 	}
 	r.parked.fetch(ctx, reader{r.view()}, m)
 }
@@ -351,7 +351,7 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	r.tickRevival(ctx)
 	r.notify(ctx, m)
 	r.sweepInSync(ctx)
-	r.tickRecall(ctx)
+	r.tickStranded()
 	r.driveMembers(ctx)
 	v = r.view()
 	r.appends.command(ctx, v, r.retention.tick(v)...)

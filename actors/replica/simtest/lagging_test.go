@@ -100,26 +100,22 @@ func TestReportOfAnotherTermSendsNoConsumerBack(t *testing.T) {
 	equal(t, "batches", len(b.pollFollower(f, 0).Wait().Batches), 1)
 }
 
-func TestLeaderRecallsConsumersOfADeadFollower(t *testing.T) {
-	for name, c := range map[string]struct{ mapped, redirected, dies, crowded, recalled bool }{
-		"among many replicas":  {mapped: true, redirected: true, dies: true, crowded: true, recalled: true},
-		"stranded":             {mapped: true, redirected: true, dies: true, recalled: true},
-		"without client.racks": {redirected: true, dies: true},
-		"nobody was sent":      {mapped: true, dies: true},
-		"the follower lives":   {mapped: true, redirected: true},
+func TestNewEpochForConsumersOfADeadFollower(t *testing.T) {
+	for name, c := range map[string]struct{ needsEpoch, redirected, dies, crowded, newEpoch bool }{
+		"among many replicas":       {needsEpoch: true, redirected: true, dies: true, crowded: true, newEpoch: true},
+		"stranded":                  {needsEpoch: true, redirected: true, dies: true, newEpoch: true},
+		"they return by themselves": {redirected: true, dies: true},
+		"nobody was sent":           {needsEpoch: true, dies: true},
+		"the follower lives":        {needsEpoch: true, redirected: true},
 	} {
-		b := newBench(t, rig.Options{Nodes: 3, Broker: func(cfg *config.Broker) {
-			cfg.RackAwareReads = true
-			if c.mapped {
-				cfg.ClientRacks = make(config.ClientRacks, 1)
-			}
-		}})
+		b := newBench(t, rig.Options{Nodes: 3, Broker: nearbyReads})
 		l, f := b.leader(), b.follower()
 		epoch := b.put(b.values("a")).LeaderEpoch
 		b.RunFor(time.Minute)
 		if c.redirected {
 			m := fetchOf(0)
 			m.Nearest = f.Replica.Registration()
+			m.NeedsNewEpoch = c.needsEpoch
 			equal(t, name+": sent away", b.fetch(l, m).Wait().Elsewhere, true)
 		}
 		if c.crowded { // such a node lets an idle group quiesce at once
@@ -130,7 +126,8 @@ func TestLeaderRecallsConsumersOfADeadFollower(t *testing.T) {
 		}
 		b.RunFor(4 * time.Second)
 		next := b.put(b.values("b")).LeaderEpoch
-		equal(t, name+": a new epoch", next > epoch, c.recalled)
+		equal(t, name+": a new epoch", next > epoch, c.newEpoch)
+		equal(t, name+": the leader", b.leader().ID, l.ID)
 		b.RunFor(time.Minute)
 		equal(t, name+": the epoch a minute later", b.put(b.values("c")).LeaderEpoch, next)
 	}
