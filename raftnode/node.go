@@ -413,8 +413,9 @@ func (n *Node) Peers() []Peer {
 	}
 	ps := make([]Peer, 0, len(n.st.conf.GetVoters())+len(n.st.conf.GetLearners()))
 	n.rn.WithProgress(func(id uint64, t raft.ProgressType, pr tracker.Progress) {
-		ps = append(ps, Peer{wal.ReplicaID(id), wal.Index(pr.Match), pr.RecentActive && !slices.Contains(n.silent, id) || id == uint64(n.id), t == raft.ProgressTypeLearner, pr.State == tracker.StateSnapshot,
-			pr.State == tracker.StateReplicate, pr.MsgAppFlowPaused})
+		ps = append(ps, Peer{ID: wal.ReplicaID(id), Match: wal.Index(pr.Match), Active: pr.RecentActive && !slices.Contains(n.silent, id) || id == uint64(n.id),
+			Learner: t == raft.ProgressTypeLearner, Snapshotting: pr.State == tracker.StateSnapshot,
+			Streaming: pr.State == tracker.StateReplicate, WindowFull: pr.MsgAppFlowPaused})
 	})
 	return ps
 }

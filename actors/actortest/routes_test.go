@@ -10,6 +10,7 @@ import (
 
 	"chronik/actors/actortest/suite"
 	"chronik/actors/objectstore"
+	"chronik/actors/peerlink/transit"
 	"chronik/protocol/batch"
 	"chronik/protocol/config"
 	"chronik/protocol/kafka"
@@ -142,6 +143,21 @@ func TestQuietPartitionStaysDirect(t *testing.T) {
 	r.measure(10 * time.Second)
 	r.measure(10 * time.Second)
 	if r.percentile(100) > 20*time.Millisecond {
+		t.Error(&r.rackCounts)
+	}
+}
+
+// TestLinksReturnToTheStoreTogether: neither link has enough traffic alone.
+func TestLinksReturnToTheStoreTogether(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	r := newRackScene(t, 1, 3, config.StoreAll, rackLoad{batchBytes: 2000, every: 20 * time.Millisecond, sizes: transit.Sizes{Object: 37_000}})
+	_, followers := r.replicas()
+	followers[0].Crash()
+	r.measure(20 * time.Second)
+	followers[0].Start()
+	r.measure(15 * time.Second)
+	r.measure(5 * time.Second)
+	if r.crossings() > 0.2 {
 		t.Error(&r.rackCounts)
 	}
 }

@@ -90,7 +90,7 @@ func (l *Link) route(ctx actor.Context, body []byte) error {
 	case ours:
 		ctx.Send(link, &inbound{p, l.o.Peer})
 	default:
-		l.noteTransit(other, &p)
+		l.noteForwarded(other, &p)
 		ctx.Send(link, &outbound{p, l.conn.proven.Load()})
 	}
 	return nil
@@ -105,7 +105,7 @@ func (l *Link) carry(ctx actor.Context, m *outbound) {
 	switch {
 	case l.meshed() && (!forwarded || m.encrypted == l.conn.proven.Load()) && o.carried.Load() < l.o.Node.Budget.PeerQueues()/2:
 		if !ours {
-			l.noteTransit(m.from, &m.packet)
+			l.noteForwarded(m.from, &m.packet)
 			l.o.Mesh.Forwarded.Add(uint64(sizeOf(m.payload)))
 			l.countCrossing(traffic.Control, wal.MetaGroup, int(sizeOf(m.payload)))
 		}
@@ -131,16 +131,16 @@ func (l *Link) sendVia(n kafka.NodeID, p packet) {
 	}
 }
 
-// noteTransit remembers the session that the peer has with another node through this one.
-func (l *Link) noteTransit(other kafka.NodeID, p *packet) {
+// noteForwarded remembers the session that the peer has with another node through this one.
+func (l *Link) noteForwarded(other kafka.NodeID, p *packet) {
 	if p.op != opClose {
-		l.transit[other] = p.session
+		l.forwarded[other] = p.session
 	}
 }
 
 // announceLoss tells the other links that the direct connection has ended.
 func (l *Link) announceLoss(ctx actor.Context) {
-	clear(l.transit)
+	clear(l.forwarded)
 	for _, p := range l.o.Mesh.Peers() {
 		if p.Node != l.o.Peer {
 			ctx.Send(p.link, &hopLost{l.o.Peer})
@@ -153,8 +153,8 @@ func (l *Link) hopLost(ctx actor.Context, n kafka.NodeID) {
 	if l.relay.id != 0 && l.relay.via == n {
 		l.endRelay(ctx)
 	}
-	if id, ok := l.transit[n]; ok {
-		delete(l.transit, n)
+	if id, ok := l.forwarded[n]; ok {
+		delete(l.forwarded, n)
 		l.carry(ctx, &outbound{packet: packet{from: n, to: l.o.Peer, session: id, op: opClose}})
 	}
 }

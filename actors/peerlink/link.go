@@ -103,7 +103,7 @@ type Link struct {
 	relay      relaySession
 	relayAt    time.Duration // no session is opened before
 	relayTries int
-	transit    map[kafka.NodeID]uint64 // the peer's sessions through this node, by their other end
+	forwarded  map[kafka.NodeID]uint64 // the peer's sessions through this node, by their other end
 
 	box   *ask.Box
 	calls *Exchange
@@ -115,7 +115,7 @@ func New(o Options) func() actor.Actor {
 		o.Mesh = &Mesh{}
 	}
 	return func() actor.Actor {
-		l := &Link{o: o, outbox: &outbox{}, transit: map[kafka.NodeID]uint64{}, random: o.Node.Env.NewRand(),
+		l := &Link{o: o, outbox: &outbox{}, forwarded: map[kafka.NodeID]uint64{}, random: o.Node.Env.NewRand(),
 			box: o.Node.NewBox()}
 		l.calls = NewExchange(o.Node, l.random.Uint64(), func(frame []byte) { l.send([][]byte{frame}) })
 		return l

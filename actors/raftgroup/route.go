@@ -50,6 +50,7 @@ type Routes struct {
 
 type routed struct {
 	id    wal.ReplicaID
+	node  kafka.NodeID
 	route message.Route
 	pause transit.Pause
 	// avoidUntil is set when a commit has waited for this follower while it was direct.
@@ -77,10 +78,12 @@ func (r *Routes) find(id wal.ReplicaID) *routed {
 
 // to returns the route of a message to a replica.
 func (r *Routes) to(id wal.ReplicaID) message.Route {
-	if r == nil || r.find(id) == nil {
-		return message.RouteDirect
+	if r != nil {
+		if f := r.find(id); f != nil {
+			return f.route
+		}
 	}
-	return r.find(id).route
+	return message.RouteDirect
 }
 
 // earn updates the credit for the time that has passed, and for appended bytes.
@@ -121,6 +124,7 @@ func (g *Group) PlanRoutes(in Routing) {
 	if in.Mode == config.StoreOne {
 		r.needed = max(len(g.rn.Conf().GetVoters())/2+1, in.MinInSync)
 	}
+	// behind is also true for a learner, and for a voter that is disconnected.
 	behind := func(id wal.ReplicaID) bool {
 		node := g.c.Node.View.Image().NodeByReplica(id)
 		return node == nil || !slices.Contains(in.InSync, node.ID) || !g.streams(peerOf(peers, id))
@@ -161,21 +165,25 @@ func (g *Group) streams(p raftnode.Peer) bool {
 // updateFollowers lists the voters in other racks, in the order in which they would campaign.
 func (g *Group) updateFollowers() {
 	im, r := g.c.Node.View.Image(), g.routes
-	rackOf := func(id wal.ReplicaID) string {
-		if node := im.NodeByReplica(id); node != nil {
-			return node.Rack
-		}
-		return ""
-	}
 	var followers []routed
-	own := rackOf(g.c.Self)
+	own := im.NodeByReplica(g.c.Self)
 	for _, id := range g.candidates(g.c.Self.Registration()) {
-		if rack := rackOf(id); own != "" && rack != "" && rack != own {
-			followers = append(followers, *cmp.Or(r.find(id), &routed{id: id}))
+		node := im.NodeByReplica(id)
+		if own != nil && node != nil && own.Rack != "" && node.Rack != "" && node.Rack != own.Rack {
+			followers = append(followers, *cmp.Or(r.find(id), &routed{id: id, node: node.ID}))
 		}
 	}
 	r.followers = followers
 }
+
+// Followers with a lower rank stay direct. Among equals that is the first to campaign, which needs the whole log.
+const (
+	rankRead = iota // it has consumers
+	rankUnread
+	rankSlowDisk
+	rankStalled
+	rankBehind
+)
 
 // selectFollowers returns the followers in other racks that need not stay direct.
 func (g *Group) selectFollowers(peers []raftnode.Peer, behind func(wal.ReplicaID) bool) (selected []wal.ReplicaID) {
@@ -186,19 +194,18 @@ func (g *Group) selectFollowers(peers []raftnode.Peer, behind func(wal.ReplicaID
 			missing--
 		}
 	}
-	// A lower rank stays direct. Among equals that is the first to campaign, which needs the whole log.
 	rank := func(f routed) int {
-		switch view := g.c.Node.View; {
+		switch {
 		case behind(f.id):
-			return 4
+			return rankBehind
 		case now < f.avoidUntil:
-			return 3
-		case view.SyncsSlowly(view.Image().NodeByReplica(f.id).ID):
-			return 2
-		case slices.Contains(g.lazy.followers, f.id): // nobody reads from it
-			return 1
+			return rankStalled
+		case g.c.Node.View.SyncsSlowly(f.node):
+			return rankSlowDisk
+		case slices.Contains(g.lazy.followers, f.id):
+			return rankUnread
 		}
-		return 0
+		return rankRead
 	}
 	ranked := slices.Clone(r.followers)
 	slices.SortStableFunc(ranked, func(a, b routed) int { return rank(a) - rank(b) })

@@ -16,6 +16,8 @@
 //     protocol to stop using the store, and does not disturb the others.
 //   - A failure or a timeout ends the stream, which recalls all groups. The next stream starts after a Pause.
 //
+// Whether there is enough traffic is decided for the whole node, by the Packer.
+//
 // # Invariants
 //
 //  1. Only a follower's fsync counts for a commit. Losing any object at any time loses nothing.

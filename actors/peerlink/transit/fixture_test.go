@@ -69,6 +69,7 @@ func newFixture(t *testing.T, seed uint64) *fixture {
 	objects.SetOwned(true)
 	n.Env.Objects = objects
 	service := &Service{node: n, counters: newCounters(n), minObject: 1 << 10}
+	service.open.Store(true)
 	f.packer = newPacker(service)
 	f.sender, f.receiver = service.NewSender(f, f.packer.box, 2), service.NewReceiver(f, f.packer.box)
 	f.Hand(f.packer, &actor.Started{})

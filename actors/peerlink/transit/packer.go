@@ -23,6 +23,8 @@ const (
 	maxObject = 4 << 20
 	// maxAppend limits the entries of one append.
 	maxAppend = maxObject - 64<<10
+	// demandOver is the time over which a node measures whether it has enough traffic.
+	demandOver = time.Second
 	// creditObjects is for how many objects of the minimum size earlier large ones may pay.
 	creditObjects = 8
 
@@ -47,6 +49,9 @@ type encoded struct {
 	size  int64
 }
 
+// demand is a Sender's message to the Packer: bytes that went directly because Service.open was false.
+type demand struct{ bytes int64 }
+
 // draft is a section before its upload.
 type draft struct {
 	Section
@@ -54,7 +59,7 @@ type draft struct {
 	parts  [][]byte
 }
 
-// Packer is the actor that uploads and deletes a node's objects. The Senders bound what waits in its mailbox.
+// Packer is the actor that uploads and deletes a node's objects. It gets only what the Senders have queued.
 type Packer struct {
 	service *Service
 	box     *ask.Box
@@ -66,6 +71,12 @@ type Packer struct {
 	due    ask.Handle
 	// credit is by how much recent objects exceeded the minimum size, so that one small object causes no fallback.
 	credit int64
+
+	// While Service.open is false, demand sums the bytes that ask for the store. pause keeps producers that slow down in
+	// the store, and speed up outside it, from switching back and forth.
+	demand      int64
+	demandSince time.Duration
+	pause       Pause
 }
 
 func newPacker(s *Service) *Packer {
@@ -85,6 +96,8 @@ func (p *Packer) Receive(ctx actor.Context) {
 		}
 	case *actor.Stopping:
 		p.box.Close()
+	case *demand:
+		p.noteDemand(m.bytes)
 	case *parcel:
 		for i, e := range m.appends {
 			p.add(m.stream, m.first+uint64(i), e)
@@ -92,8 +105,24 @@ func (p *Packer) Receive(ctx actor.Context) {
 	}
 }
 
+// noteDemand opens the store to all links at once, when together they fill objects of the minimum size.
+func (p *Packer) noteDemand(bytes int64) {
+	now := p.service.now()
+	p.demand += bytes
+	elapsed := now - p.demandSince
+	if elapsed < demandOver {
+		return
+	}
+	if p.demand >= p.service.minObject*elapsed.Milliseconds()/gatherFor.Milliseconds() && !p.pause.Active(now) {
+		p.service.open.Store(true)
+		p.credit = creditObjects * p.service.minObject // producers need a moment to fill larger batches
+	}
+	p.demand, p.demandSince = 0, now
+}
+
 func (p *Packer) add(of *stream, number uint64, e encoded) {
-	limit := min(maxObject, p.service.node.Budget.Transit()/16) // what the Senders leave of the share must fit two uploads
+	// What the Senders leave of the share must fit two uploads.
+	limit := min(maxObject, max(p.service.node.Budget.Transit()/16, 2*p.service.minObject))
 	if len(p.drafts) > 0 && p.size+e.size+tagSize > limit {
 		p.pack()
 	}
@@ -132,7 +161,9 @@ func (p *Packer) pack() {
 	p.credit = min(p.credit+size-s.minObject, creditObjects*s.minObject)
 	switch {
 	case p.credit < 0:
-		p.credit = 0
+		if s.open.Swap(false) {
+			p.pause.Begin(s.now())
+		}
 		fail(drafts, message.RouteSmall, nil)
 	case s.node.Env.Objects == nil:
 		fail(drafts, message.RouteStoreFailed, errNoStore)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -40,8 +41,15 @@ type Sender struct {
 	groups    map[wal.GroupID][]*queued // the part of queue that was not recalled
 	held      int64                     // its memory
 
-	pause Pause
-	cause message.Route // of the pause
+	paused       fallback
+	pausedGroups map[wal.GroupID]*fallback // after a recall that the link has decided
+	demand       int64                     // not reported to the Packer yet
+}
+
+// fallback is a Pause with its cause.
+type fallback struct {
+	Pause
+	cause message.Route
 }
 
 // stream is a series of appends that ends with a fallback of the whole link, or with the connection. The Packer uses it
@@ -61,7 +69,8 @@ type queued struct {
 
 // NewSender returns the sender of a link, whose actor owns box.
 func (s *Service) NewSender(link Link, box *ask.Box, peer kafka.NodeID) *Sender {
-	sender := &Sender{service: s, link: link, box: box, peer: peer, groups: map[wal.GroupID][]*queued{}}
+	sender := &Sender{service: s, link: link, box: box, peer: peer, groups: map[wal.GroupID][]*queued{},
+		pausedGroups: map[wal.GroupID]*fallback{}}
 	sender.stream = &stream{id: 1, sender: sender}
 	return sender
 }
@@ -86,6 +95,9 @@ func (s *Sender) Divert(all []*message.RaftMessage) []*message.RaftMessage {
 				}
 				recalled[m.Group] = earlier[len(earlier)-1].number
 				direct = append(direct, s.recall(m.Group, cmp.Or(route, message.RouteChanging))...)
+			}
+			if route == message.RouteSmall {
+				s.demand += PayloadOf(m)
 			}
 			s.service.counters.sentDirectly(route, PayloadOf(m))
 			direct = append(direct, m)
@@ -118,9 +130,14 @@ func (s *Sender) routeOf(m *message.RaftMessage) message.Route {
 	if m.Route != message.RouteStore || len(m.Msg.Entries) == 0 {
 		return m.Route
 	}
-	switch payload := PayloadOf(m); {
-	case s.pause.Active(s.service.now()):
-		return s.cause
+	payload, now := PayloadOf(m), s.service.now()
+	switch group := s.pausedGroups[m.Group]; {
+	case s.paused.Active(now):
+		return s.paused.cause
+	case group != nil && group.Active(now):
+		return group.cause
+	case !s.service.open.Load():
+		return message.RouteSmall
 	case payload > maxAppend:
 		return message.RouteLarge
 	case !s.hasRoom(m.Group, payload):
@@ -168,6 +185,12 @@ func (s *Sender) recall(group wal.GroupID, cause message.Route) (appends []*mess
 	}
 	delete(s.groups, group)
 	s.service.counters.fallbacks[cause].Inc()
+	if cause == message.RouteLarge || cause == message.RouteCapacity { // or its next append would be stored in vain, too
+		paused := cmp.Or(s.pausedGroups[group], &fallback{})
+		paused.Begin(s.service.now())
+		paused.cause = cause
+		s.pausedGroups[group] = paused
+	}
 	return appends
 }
 
@@ -220,25 +243,33 @@ func (s *Sender) confirmOldest() {
 	}
 }
 
-// Tick ends a stream whose oldest append has waited too long.
+// Tick ends a stream whose oldest append has waited too long, and reports the demand.
 func (s *Sender) Tick() {
-	if len(s.queue) > 0 && s.service.now()-s.queue[0].at > confirmWithin {
+	now := s.service.now()
+	if len(s.queue) > 0 && now-s.queue[0].at > confirmWithin {
 		s.fallBack(message.RouteStoreSlow, errUnconfirmed)
 	}
+	if s.demand > 0 {
+		s.box.Context().Send(s.service.packer, &demand{s.demand})
+		s.demand = 0
+	}
+	maps.DeleteFunc(s.pausedGroups, func(_ wal.GroupID, f *fallback) bool { return now-f.until >= recoveredAfter })
 }
 
 // fallBack ends the stream, sends its unconfirmed appends directly, and pauses. err is nil unless the store is at fault.
 func (s *Sender) fallBack(cause message.Route, err error) {
 	now := s.service.now()
-	if s.pause.Active(now) {
+	if s.paused.Active(now) {
 		return
 	}
-	s.pause.Begin(now)
-	s.cause = cause
+	if cause != message.RouteSmall { // the Packer pauses for that, since no link may have enough traffic alone
+		s.paused.Begin(now)
+		s.paused.cause = cause
+	}
 	s.service.counters.fallbacks[cause].Inc()
 	if err != nil {
 		s.service.failure.Store(&err)
-		level, pause := slog.LevelInfo, s.pause.until-now
+		level, pause := slog.LevelInfo, s.paused.until-now
 		if pause > firstPause { // a single failure is usual, as on a node that has just started
 			level = slog.LevelWarn
 		}

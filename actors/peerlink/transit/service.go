@@ -33,7 +33,9 @@ type Service struct {
 	node      *actors.Node
 	packer    *actor.PID
 	counters  counters
-	failure   atomic.Pointer[error] // the last error of a request, on this node or on a follower
+	// open is set by the Packer while the node has enough traffic for the store.
+	open    atomic.Bool
+	failure atomic.Pointer[error] // the last error of a request, on this node or on a follower
 }
 
 // Start spawns the Packer. A node without an object store needs it too, to report why nothing is saved.

@@ -146,6 +146,56 @@ func TestLittleTrafficMakesNoRequestsAndNoCondition(t *testing.T) {
 	}
 }
 
+func TestStoreIsUsedSoonAfterAQuietSpell(t *testing.T) {
+	f := newFixture(t, 1)
+	f.run(3*time.Minute, func() { f.append(1, message.RouteStore, 16) })
+	f.run(2*demandOver, f.steady(64))
+	direct := f.directBytes
+	f.run(time.Second, f.steady(64))
+	if f.directBytes > direct || f.fallbacks(message.RouteSmall) != 1 {
+		t.Errorf("%d more bytes went directly, after %d fallbacks", f.directBytes-direct, f.fallbacks(message.RouteSmall))
+	}
+}
+
+// TestThrottledProducerRarelySwitches: its traffic is enough for the store only while it goes directly.
+func TestThrottledProducerRarelySwitches(t *testing.T) {
+	f := newFixture(t, 1)
+	f.run(2*time.Minute, func() {
+		if f.stored[1] == f.sent[1] {
+			f.append(1, message.RouteStore, 256)
+		}
+	})
+	if n := f.fallbacks(message.RouteSmall); n < 3 || n > 7 {
+		t.Errorf("%d fallbacks", n)
+	}
+}
+
+func TestSmallFirstObjectsAreNoFallback(t *testing.T) {
+	f := newFixture(t, 1)
+	service := f.packer.service
+	service.open.Store(false)
+	for !service.open.Load() {
+		f.run(step, f.steady(64))
+	}
+	f.run(time.Second, func() { f.append(1, message.RouteStore, 16) })
+	f.run(time.Second, f.steady(64))
+	if n := f.fallbacks(message.RouteSmall); n > 0 || f.store.puts == 0 {
+		t.Errorf("%d fallbacks and %d uploads", n, f.store.puts)
+	}
+}
+
+func TestGroupWithLargeAppendsPauses(t *testing.T) {
+	f := newFixture(t, 1)
+	for range 10 {
+		f.run(10*step, f.steady(1024))
+		f.append(1, message.RouteStore, maxObject)
+	}
+	f.drain()
+	if n := f.fallbacks(message.RouteLarge); n != 1 {
+		t.Errorf("%d recalls", n)
+	}
+}
+
 func TestOneSmallObjectIsNoFallback(t *testing.T) {
 	f := newFixture(t, 1)
 	f.run(time.Second, f.steady(1024))
