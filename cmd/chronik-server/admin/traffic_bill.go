@@ -210,6 +210,7 @@ func (b *bill) fill(t *Traffic, top int) {
 		fmt.Sprintf("~ marks an estimate, which assumes that clients are spread evenly: %v in %v of the bytes of unknown racks cross. "+
 			"client.racks makes a client's rack known.", b.racks-1, b.racks),
 		"Savings are for all topics together, after the store's requests at S3's list prices. Internal topics, partitions " +
-			"below 16 KiB/s or above 25 MB/s, and nodes that would store less than 2 MiB/s stay direct.",
+			"below 16 KiB/s or above 25 MB/s, and nodes that would store less than 2 MiB/s stay direct. Small nodes may " +
+			"lack the memory to save all of it.",
 	}
 }
