@@ -3,12 +3,14 @@
 package actortest
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/suite"
+	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/actors/peerlink/transit"
 	"chronik/protocol/batch"
@@ -160,4 +162,21 @@ func TestLinksReturnToTheStoreTogether(t *testing.T) {
 	if r.crossings() > 0.2 {
 		t.Error(&r.rackCounts)
 	}
+}
+
+func TestModeAllKeepsCommitsFastOnRequest(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	r := newRackScene(t, 1, 3, config.StoreAll, lightLoad)
+	leader, _ := r.replicas()
+	header, _ := batch.ParseHeader(r.batch)
+	node := leader.Handle.Node
+	node.Runtime.System.Root.Send(node.View.Replica(r.partition().Group), &message.AppendBatch{Raw: slices.Clone(r.batch), Header: header,
+		LeaderEpoch: kafka.NoLeaderEpoch, NeedsFastCommits: true})
+	r.measure(5 * time.Second)
+	r.measure(10 * time.Second)
+	counted := r.metric(`chronik_transit_direct_bytes_total{cause="librdkafka"}`)
+	if r.percentile(100) > 20*time.Millisecond || r.crossings() > 1.4 || counted < float64(r.produced) {
+		t.Errorf("%v; %v bytes counted", &r.rackCounts, counted)
+	}
+	r.awaitStore(30 * time.Second)
 }

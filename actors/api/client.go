@@ -75,7 +75,8 @@ type Client struct {
 	pending   *pendingChanges              // of the request under way; may be nil
 	commits   commitSeries
 
-	unconfirmed map[wal.GroupID]struct{} // partitions that got batches with acks=0
+	unconfirmed    map[wal.GroupID]struct{} // partitions that got batches with acks=0
+	slowPartitions []wal.GroupID            // see needsFastCommits
 }
 
 // Anonymous is the principal of clients that have not authenticated.

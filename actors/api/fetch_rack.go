@@ -107,15 +107,15 @@ func (f *fetchCall) forgetsFollower(p *fetchPart) bool {
 	return self != nil && self.Rack == f.rack && v.Leader(p.part.Group).Leader != v.NodeID
 }
 
-// leaveDeadFollowers begins the software names of clients that return to the leader when their preferred replica is down.
-// franz-go does not, and its users may give it any name.
-var leaveDeadFollowers = []string{"apache-kafka-java", "librdkafka", "confluent-kafka", "sarama", "kafka-python"}
+// leaveDeadFollowers begins the software names of clients that, like librdkafka, return to the leader when their
+// preferred replica is down. franz-go does not, and its users may give it any name.
+var leaveDeadFollowers = []string{"apache-kafka-java", "sarama", "kafka-python"}
 
 // needsNewEpoch reports whether the consumer may stay with a dead follower until the leader epoch changes.
 func (f *fetchCall) needsNewEpoch() bool {
 	software := f.Client.Software
 	leaves := slices.ContainsFunc(leaveDeadFollowers, func(name string) bool { return strings.HasPrefix(software, name) })
-	return software != "" && !leaves && len(f.Config().ClientRacks) > 0
+	return software != "" && !leaves && !f.Client.usesLibrdkafka() && len(f.Config().ClientRacks) > 0
 }
 
 // mayBeStrandedKafkaJS reports whether a leader is listed as offline too, when another replica is. KafkaJS 2.2 waits five

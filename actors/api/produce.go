@@ -148,6 +148,9 @@ func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *clu
 	timeout := time.Duration(max(p.req.TimeoutMillis, 0)) * time.Millisecond
 	m := &message.AppendBatch{Raw: valid, Header: h, Acks: p.req.Acks, Deadline: now.Add(timeout), LeaderEpoch: kafka.NoLeaderEpoch, Free: free}
 	m.User = p.Client.user
+	if cfg.StoreReplication == config.StoreAll {
+		m.NeedsFastCommits = p.Client.needsFastCommits(&m.Header, part.Group)
+	}
 	if h.Transactional() {
 		// From version 12 on, the first batch for a partition adds it to the transaction (KIP-890).
 		m.Transaction = &message.Transaction{ID: *p.req.TransactionID, Add: p.req.Version >= 12, Abortable: p.req.Version >= 11}

@@ -39,6 +39,8 @@ type AppendBatch struct {
 	// Barrier means that there is no batch, and Acks is 0. The reply comes when the sender's earlier batches
 	// would have been acknowledged with acks=1.
 	Barrier bool
+	// NeedsFastCommits means that the producer cannot wait for the object store.
+	NeedsFastCommits bool
 	// Refusal, unless it is None, is the error of a batch that has not passed schema validation. The replica still
 	// acknowledges a retry of a stored batch, and keeps later batches from overtaking one that will be retried.
 	Refusal kerror.Code

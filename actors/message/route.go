@@ -15,6 +15,7 @@ const (
 	RouteBehind   // the follower is not in sync, or Raft probes it
 	RouteChanging // leadership, members or the config change
 	RouteWindow   // Raft's window is full
+	RouteProducer // a producer cannot wait for the store
 	RouteStalled  // a commit waits for a direct replica
 
 	// The peer link decides these.

@@ -21,6 +21,8 @@ const (
 	stallAfter = 80 * time.Millisecond
 	// avoidFor is how long a follower that has stalled a commit is the last choice for the direct route.
 	avoidFor = 5 * time.Minute
+	// fastFor is how long KeepCommitsFast lasts.
+	fastFor = 30 * time.Second
 	// A partition earns a byte of credit for each that it appends, and pays the minimum rate. It starts to use the store
 	// with credit for startSeconds, and stops when none is left.
 	startSeconds, maxSeconds = 2, 4
@@ -38,6 +40,8 @@ type Routes struct {
 	followers []routed // the voters in other racks
 	// needed is how many replicas must stay direct, including the leader.
 	needed int
+	// fastUntil is until when the mode all acts like one.
+	fastUntil time.Duration
 
 	minRate  int64
 	credit   int64
@@ -59,6 +63,13 @@ type routed struct {
 
 // Routes returns the group's routes, for reading only. The result may be nil.
 func (g *Group) Routes() *Routes { return g.routes }
+
+// KeepCommitsFast has the mode all act like one for a while.
+func (g *Group) KeepCommitsFast() {
+	if g.routes != nil {
+		g.routes.fastUntil = g.c.Node.Env.Clock.Monotonic() + fastFor
+	}
+}
 
 // ThroughStore reports whether the appends for the replica on a node go through the object store.
 func (r *Routes) ThroughStore(node wal.ReplicaID) bool {
@@ -121,7 +132,11 @@ func (g *Group) PlanRoutes(in Routing) {
 		r.end, r.endAt = g.rn.Last(), now
 	}
 	r.needed = 1
-	if in.Mode == config.StoreOne {
+	unselected := message.RouteDirect
+	if in.Mode == config.StoreAll {
+		unselected = message.RouteProducer
+	}
+	if in.Mode == config.StoreOne || now < r.fastUntil {
 		r.needed = max(len(g.rn.Conf().GetVoters())/2+1, in.MinInSync)
 	}
 	// behind is also true for a learner, and for a voter that is disconnected.
@@ -137,7 +152,7 @@ func (g *Group) PlanRoutes(in Routing) {
 		starting := f.route != message.RouteStore
 		switch {
 		case !slices.Contains(selected, f.id):
-			f.set(message.RouteDirect, now)
+			f.set(unselected, now)
 		case behind(f.id):
 			f.set(message.RouteBehind, now)
 		case r.credit == 0 || (starting && r.credit < startSeconds*r.minRate):
@@ -238,7 +253,7 @@ func (g *Group) directStalled(peers []raftnode.Peer, selected []wal.ReplicaID, n
 func (r *Routes) blame(peers []raftnode.Peer, selected []wal.ReplicaID, now time.Duration) {
 	late := func(id wal.ReplicaID) bool { return peerOf(peers, id).Match < r.horizon }
 	slow := func(f routed) bool {
-		return f.route == message.RouteDirect && !slices.Contains(selected, f.id) && late(f.id)
+		return f.route != message.RouteStore && !slices.Contains(selected, f.id) && late(f.id)
 	}
 	mayBeFaster := func(id wal.ReplicaID) bool { return r.to(id) == message.RouteStore || !late(id) }
 	if !slices.ContainsFunc(r.followers, slow) || !slices.ContainsFunc(selected, mayBeFaster) {

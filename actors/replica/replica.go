@@ -245,6 +245,9 @@ func (r *Replica) receive(ctx actor.Context) {
 	case *actor.Started:
 		r.started(ctx)
 	case *message.AppendBatch:
+		if m.NeedsFastCommits {
+			r.g.KeepCommitsFast()
+		}
 		r.appends.append(ctx, r.view(), m)
 	case *message.Fetch:
 		r.g.ExpectReads()
