@@ -37,15 +37,34 @@ type S3 struct {
 // StartS3 starts rclone's S3 server.
 func StartS3(t testing.TB) *S3 {
 	t.Helper()
+	return startRclone(t, t.TempDir())
+}
+
+// StartS3Aside is StartS3 for benchmarks, which want a store on other machines: it keeps its objects in memory, and runs
+// only on idle CPUs.
+func StartS3Aside(t testing.TB) *S3 {
+	t.Helper()
+	Needs(t, "chrt")
+	dir, err := os.MkdirTemp("/dev/shm", "chronik-s3-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return startRclone(t, dir, "chrt", "--idle", "0")
+}
+
+func startRclone(t testing.TB, dir string, wrapper ...string) *S3 {
+	t.Helper()
 	Needs(t, "rclone")
-	dir, address := t.TempDir(), fmt.Sprint("127.0.0.1:", FreePorts(t, 1)[0])
+	address := fmt.Sprint("127.0.0.1:", FreePorts(t, 1)[0])
 	s := &S3{Endpoint: "http://" + address, Dir: filepath.Join(dir, "buckets", S3Bucket)}
 	if err := os.MkdirAll(s.Dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
 	// Without ETags, the server need not hash a whole file for each range that is read.
-	Start(t, "rclone", dir, []string{"HOME=" + dir, "TMPDIR=" + dir}, "rclone", "serve", "s3", "buckets",
-		"--addr", address, "--auth-key", s3AccessKey+","+S3SecretKey, "--config", "", "--etag-hash", "")
+	command := slices.Concat(wrapper, []string{"rclone", "serve", "s3", "buckets",
+		"--addr", address, "--auth-key", s3AccessKey + "," + S3SecretKey, "--config", "", "--etag-hash", ""})
+	Start(t, "rclone", dir, []string{"HOME=" + dir, "TMPDIR=" + dir}, command[0], command[1:]...)
 	s.awaitBucket(t)
 	return s
 }

@@ -35,7 +35,7 @@ func zonesRow() experiment {
 	java := zonesJavaTurn()
 	e := experiment{name: "zones", nodes: 3, turns: []benchTurn{none, one, all, java},
 		method: "Three nodes in three racks get 10 MB/s in 16 KB batches on 12 partitions, in open loop. The store is " +
-			"rclone on the same CPUs, delayed by 200 ms for a PUT and 80 ms otherwise. Crossings (the kernel's byte counts " +
+			"rclone, in memory and at idle priority, delayed by 200 ms for a PUT and 80 ms otherwise. Crossings (the kernel's byte counts " +
 			"of the peer sockets), CPU and requests are measured for 8 s. Then a plain topic gets 300 batches of 1 KB " +
 			"a second for 12 s. Memory is the largest node's. Java's producers run at full speed beside the 10 MB/s."}
 	compared := func(turn benchTurn, figure string) benchLine { return turn.line(figure).against("none", none) }
@@ -68,7 +68,7 @@ type zones struct {
 }
 
 func startZones(r *turnRun, mode string) *zones {
-	store := e2e.StartS3(r.t).Proxy(r.t)
+	store := e2e.StartS3Aside(r.t).Proxy(r.t)
 	store.LikeCloud()
 	z := &zones{turnRun: r, cluster: e2e.StartZones(r.t, store)}
 	store.Observe.Store(new(func(request *http.Request) {
