@@ -88,6 +88,21 @@ type reporter struct {
 	costly  int                   // intervals in a row
 }
 
+// lacksRack reports whether a topic asks for the store, while this broker cannot tell which followers are in other racks.
+func (r *reporter) lacksRack() bool {
+	node := r.service.node
+	im := node.View.Image()
+	if own := im.Nodes[node.View.NodeID]; node.Env.Objects == nil || own == nil || own.Rack != "" || own.ControllerOnly {
+		return false
+	}
+	for _, t := range im.ByID {
+		if t.Deletion == nil && config.StoreReplicationOf(t.Configs) != config.StoreNone {
+			return true
+		}
+	}
+	return false
+}
+
 func (r *reporter) report() {
 	s := r.service
 	totals := s.counters.totals()
@@ -103,6 +118,11 @@ func (r *reporter) report() {
 	cause := message.Route(slices.Index(recent[:], slices.Max(recent[:])))
 
 	conditions := &s.node.Health.Conditions
+	if r.lacksRack() {
+		conditions.Raise(health.ReplicationDirect, health.Condition{
+			Problem: config.ObjectStoreReplication + " has no effect, because the node has no rack", Advice: "set broker.rack on every node"})
+		return
+	}
 	worthwhile := s.minObject * int64(reportEvery/gatherFor) // less would go directly in any case
 	if direct < worthwhile || direct < all/costlyPart {
 		r.costly = 0

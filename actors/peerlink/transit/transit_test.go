@@ -7,10 +7,13 @@ import (
 	"time"
 
 	"chronik/actors/actortest/suite"
+	"chronik/actors/cluster"
 	"chronik/actors/message"
 	"chronik/actors/node/budget"
 	"chronik/actors/node/health"
 	"chronik/actors/objectstore"
+	"chronik/protocol/config"
+	"chronik/protocol/kafka"
 	"chronik/wal"
 )
 
@@ -134,6 +137,21 @@ func TestFallbacksAndTheirConditions(t *testing.T) {
 			}
 			f.drain()
 		})
+	}
+}
+
+func TestNodeWithoutRackSaysSo(t *testing.T) {
+	f := newFixture(t, 1)
+	for _, c := range []struct {
+		rack, mode string
+		raised     bool
+	}{{"", "one", true}, {"a", "one", false}, {"", "all", true}, {"", "none", false}} {
+		f.Node.View.Publish(&cluster.Image{Nodes: map[kafka.NodeID]*cluster.Node{1: {ID: 1, Rack: c.rack}},
+			ByID: map[kafka.TopicID]*cluster.Topic{{1}: {Configs: map[string]string{config.ObjectStoreReplication: c.mode}}}})
+		f.Pass(f.packer, reportEvery)
+		if raised := f.Node.Health.Conditions.Of(health.ReplicationDirect); (len(raised) > 0) != c.raised {
+			t.Errorf("%+v: %+v", c, raised)
+		}
 	}
 }
 
