@@ -43,6 +43,16 @@ func (c ClientRacks) Of(addr netip.Addr) string {
 	return ""
 }
 
+// Names returns the racks, sorted and each once.
+func (c ClientRacks) Names() []string {
+	names := make([]string, len(c))
+	for i, s := range c {
+		names[i] = s.rack
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // NearbyReads reports whether consumers are sent to an in-sync replica in their rack (KIP-392).
 func (b *Broker) NearbyReads() bool { return b.RackAwareReads || len(b.ClientRacks) > 0 }
 

@@ -16,7 +16,9 @@ type Reading struct {
 	Started   int64         `json:"started_ns"`
 	Monotonic time.Duration `json:"monotonic_ns"`
 	// NearbyReads says that consumers with a known rack are already sent to a replica there.
-	NearbyReads bool           `json:"nearby_reads"`
+	NearbyReads bool `json:"nearby_reads"`
+	// ClientRacks has the racks that client.racks names.
+	ClientRacks []string       `json:"client_racks,omitempty"`
 	Topics      []TopicReading `json:"topics"`
 }
 
@@ -42,6 +44,8 @@ type PartitionReading struct {
 	// Remote counts the in-sync followers in other racks, and Spare those of them that a commit does not wait for.
 	Remote int `json:"remote"`
 	Spare  int `json:"spare"`
+	// Selected counts those that the topic's object.store.replication asks to send through the store.
+	Selected int `json:"selected,omitempty"`
 }
 
 // The keys of the rows that are not one topic. The others have the group of their first partition.
@@ -60,7 +64,8 @@ func (c *Counters) Read(now time.Duration, cfg *config.Broker, visible func(topi
 	c.mu.Unlock()
 
 	im := c.view.Image()
-	r := &Reading{Rack: c.rack, Started: c.started.UnixNano(), Monotonic: now, NearbyReads: cfg.NearbyReads()}
+	r := &Reading{Rack: c.rack, Started: c.started.UnixNano(), Monotonic: now, NearbyReads: cfg.NearbyReads(),
+		ClientRacks: cfg.ClientRacks.Names()}
 	other := c.topics.Other.read(otherKey, metric.OtherTopics)
 	var uncounted []*cluster.Partition
 	for id, topic := range im.ByID {
@@ -120,6 +125,7 @@ func (c *Counters) led(im *cluster.Image, topic *cluster.Topic, cfg *config.Brok
 		}
 		awaited := max(len(p.Replicas)/2+1, topicConfig.MinInsyncReplicas)
 		r.Spare = max(min(r.Remote, len(inSync)-awaited), 0)
+		r.Selected = [...]int{config.StoreOne: r.Spare, config.StoreAll: r.Remote}[topicConfig.StoreReplication]
 		led = append(led, r)
 	}
 	return led

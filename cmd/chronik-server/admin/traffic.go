@@ -52,6 +52,8 @@ type Traffic struct {
 	// Store is what object.store.replication saves now, and Savings what each setting would save in addition.
 	Store   Saving   `json:"store,omitzero"`
 	Savings []Saving `json:"savings"`
+	// Warnings name the settings that do not have their effect.
+	Warnings []string `json:"warnings"`
 	// Notes state the assumptions.
 	Notes []string `json:"notes"`
 }
@@ -134,7 +136,7 @@ func (svc *ClusterService) sampleTraffic(ctx context.Context, n Node, interval t
 
 func summarizeTraffic(nodes []Node, samples []trafficSample, errs []error, o TrafficOptions) (*Traffic, error) {
 	t := &Traffic{Interval: o.Interval, Price: o.Price, Racks: []string{}, Uncounted: []UncountedNode{}, Kinds: []TrafficRow{},
-		Topics: []TrafficRow{}, Savings: []Saving{}, Notes: []string{}}
+		Topics: []TrafficRow{}, Savings: []Saving{}, Warnings: []string{}, Notes: []string{}}
 	for _, n := range nodes {
 		if n.Rack != "" && !slices.Contains(t.Racks, n.Rack) {
 			t.Racks = append(t.Racks, n.Rack)

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	"chronik/actors/node/traffic"
 	"chronik/protocol/config"
@@ -35,6 +36,9 @@ type bill struct {
 	rows  map[topicKind]TrafficRow
 
 	stored, nearby, one, all savingSum
+	// missed is what the modes that are set should save, but do not.
+	missed     savingSum
+	strayRacks []string // in client.racks, but on no node
 }
 
 type topicKind struct{ topic, kind string }
@@ -56,9 +60,9 @@ func (s *savingSum) add(topic string, rate float64) {
 
 // partitionRate is a partition that a node leads, with its rate to each follower, and its rate into the store now.
 type partitionRate struct {
-	topic               string
-	perFollower, stored float64
-	remote, spare       int
+	topic                   string
+	perFollower, stored     float64
+	remote, spare, selected int
 }
 
 func newBill(nodes []Node, racks int, price float64) *bill {
@@ -93,7 +97,7 @@ func (b *bill) addNode(s trafficSample) {
 		for _, p := range t.Partitions {
 			// A partition that the node did not lead before may have bytes of an earlier term.
 			if old, led := partitionsBefore[p.Group]; led && p.Remote > 0 {
-				partitions = append(partitions, partitionRate{topic: t.Name, remote: p.Remote, spare: p.Spare,
+				partitions = append(partitions, partitionRate{topic: t.Name, remote: p.Remote, spare: p.Spare, selected: p.Selected,
 					perFollower: rate(old.Direct+old.Stored, p.Direct+p.Stored) / float64(p.Remote), stored: rate(old.Stored, p.Stored)})
 			}
 		}
@@ -105,6 +109,16 @@ func (b *bill) addNode(s trafficSample) {
 		}
 	}
 	b.stored.requests += requestDollars(storeRate, peers)
+	b.missed.addMode(partitions, storeRate, peers, func(p partitionRate) int { return p.selected })
+	for i := range partitions { // what is set already is no advice
+		p := &partitions[i]
+		p.stored = max(p.stored, p.perFollower*float64(p.selected))
+	}
+	for _, rack := range s.after.ClientRacks {
+		if !slices.ContainsFunc(b.nodes, func(n Node) bool { return n.Rack == rack }) && !slices.Contains(b.strayRacks, rack) {
+			b.strayRacks = append(b.strayRacks, rack)
+		}
+	}
 	b.one.addMode(partitions, storeRate, peers, func(p partitionRate) int { return p.spare })
 	b.all.addMode(partitions, storeRate, peers, func(p partitionRate) int { return p.remote })
 }
@@ -174,6 +188,21 @@ func (b *bill) saving(setting string, s savingSum) Saving {
 		RequestDollars: cents(s.requests), Topics: topics[:min(len(topics), topicsPerSaving)]}
 }
 
+// warnings names the settings that do not have their effect. stored is the rate through the store.
+func (b *bill) warnings(stored float64) []string {
+	warnings := []string{}
+	// The two ends of the interval alone make the rates differ by a few per cent.
+	if missed := b.saving("", b.missed); missed.Rate > stored/4 {
+		warnings = append(warnings, fmt.Sprintf("%.1f MiB/s go directly although %s is set, mostly of %s; if that lasts, `cluster doctor` "+
+			"shows why", missed.Rate/(1<<20), config.ObjectStoreReplication, strings.Join(missed.Topics, ", ")))
+	}
+	if len(b.strayRacks) > 0 {
+		warnings = append(warnings, fmt.Sprintf("no node is in the racks %q of %s, so all traffic of their clients counts as crossing; "+
+			"check the names", b.strayRacks, config.ClientRacksName))
+	}
+	return warnings
+}
+
 // fill writes the sums into t.
 func (b *bill) fill(t *Traffic, top int) {
 	var total TrafficRow
@@ -205,6 +234,7 @@ func (b *bill) fill(t *Traffic, top int) {
 	nearby.Estimate = true
 	t.Store = b.saving(config.ObjectStoreReplication, b.stored)
 	t.Savings = []Saving{nearby, b.saving(config.ObjectStoreReplication+"=one", b.one), b.saving(config.ObjectStoreReplication+"=all", b.all)}
+	t.Warnings = b.warnings(t.Store.Rate)
 	t.Notes = []string{
 		fmt.Sprintf("Dollars are computed, not billed: the last %v, extrapolated to 30 days, at $%v per GB.", t.Interval, b.price),
 		fmt.Sprintf("~ marks an estimate, which assumes that clients are spread evenly: %v in %v of the bytes of unknown racks cross. "+

@@ -81,6 +81,27 @@ func TestTrafficStoreSavings(t *testing.T) {
 	}
 }
 
+func TestTrafficWarnsOfSettingsWithoutEffect(t *testing.T) {
+	withModeOne := func(s trafficSample) *Traffic {
+		for i := range s.after.Topics[0].Partitions {
+			s.after.Topics[0].Partitions[i].Selected = 1
+		}
+		return billOf(t, s)
+	}
+	if r := withModeOne(leading(4, 1<<20, 1)); len(r.Warnings) > 0 {
+		t.Errorf("while the mode works: %q", r.Warnings)
+	}
+	r := withModeOne(leading(4, 1<<20, 0))
+	if len(r.Warnings) != 1 || !strings.HasPrefix(r.Warnings[0], "4.0 MiB/s go directly") || r.Savings[1].Rate != 0 {
+		t.Errorf("during a fallback: %q, and %+v", r.Warnings, r.Savings[1])
+	}
+	typo := leading(1, 1, 0)
+	typo.after.ClientRacks = []string{"A", "b"}
+	if r := billOf(t, typo); len(r.Warnings) != 1 || !strings.Contains(r.Warnings[0], `["A"]`) {
+		t.Errorf("with a misspelled rack: %q", r.Warnings)
+	}
+}
+
 func TestTrafficOfClients(t *testing.T) {
 	s := leading(1, 1e6, 0)
 	topic := &s.after.Topics[0]

@@ -29,6 +29,7 @@ function report(t) {
   }
   return [
     t.uncounted_nodes.map(n => notice('warning', `Partial result, without node ${n.node}: ${n.error}.`)),
+    t.warnings.map(text => notice('warning', text)),
     card(`Between racks ${t.racks.join(', ')}`, table(flow, [...t.kinds, t.total])),
     t.store.bytes_per_second > 0 && h('div', `The object store carries another ${rate(t.store.bytes_per_second)}. That saves ` +
       `${dollars(t.store.computed_dollars)} a month, after ${dollars(t.store.computed_request_dollars)} for its requests.`),

@@ -94,6 +94,9 @@ func trafficSheet(s *term.Sheet, t *admin.Traffic) {
 			strings.Join(x.Topics, ", "))
 	}
 	s.Line("")
+	for _, warning := range t.Warnings {
+		s.Line("Warning: %s.", warning)
+	}
 	for _, note := range t.Notes {
 		s.Lines("%s", strings.Join(term.Wrap(note, 100), "\n"))
 	}
