@@ -68,6 +68,30 @@ func TestModeOneAvoidsASlowFollower(t *testing.T) {
 	}
 }
 
+// TestModeOneSavesDespiteStalls: cloud volumes stall now and then.
+func TestModeOneSavesDespiteStalls(t *testing.T) {
+	r, direct, indirect := newModeOne(t)
+	leader, _ := r.replicas()
+	stall := func(at time.Duration, nodes ...*Node) {
+		for _, n := range nodes {
+			r.c.After(at, func() { n.SlowSyncs(250 * time.Millisecond) })
+			r.c.After(at+250*time.Millisecond, func() { n.SlowSyncs(0) })
+		}
+	}
+	stall(time.Second, leader)
+	r.measure(3 * time.Second)
+	if n := r.metric("chronik_transit_fallbacks_total"); n > 0 {
+		t.Errorf("the leader's own disk has caused %v fallbacks", n)
+	}
+	for i := range time.Duration(15) {
+		stall(i*8*time.Second, direct, indirect)
+	}
+	r.measure(2 * time.Minute)
+	if r.crossings() > 1.4 {
+		t.Error(&r.rackCounts)
+	}
+}
+
 func TestModeOneOutlastsTheDirectFollower(t *testing.T) {
 	r, direct, _ := newModeOne(t)
 	direct.Crash()

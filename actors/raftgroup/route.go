@@ -71,7 +71,7 @@ func (g *Group) KeepCommitsFast() {
 	}
 }
 
-// ThroughStore reports whether the appends for the replica on a node go through the object store.
+// ThroughStore reports whether the appends for the node with a registration number go through the object store.
 func (r *Routes) ThroughStore(node wal.ReplicaID) bool {
 	return r != nil && slices.ContainsFunc(r.followers, func(f routed) bool {
 		return f.id.Registration() == node && f.route == message.RouteStore
@@ -108,6 +108,9 @@ func (r *Routes) earn(now time.Duration, bytes int) {
 // set changes a follower's route. A fallback begins a pause, during which its cause stays.
 func (f *routed) set(route message.Route, now time.Duration) {
 	if f.route == message.RouteStore && route > message.RouteStore {
+		if route == message.RouteStalled { // disks stall now and then, and an attempt costs little
+			f.pause = transit.Pause{}
+		}
 		f.pause.Begin(now)
 	} else if f.pause.Active(now) && route != message.RouteDirect {
 		route = cmp.Or(f.route, message.RouteChanging)
@@ -230,7 +233,8 @@ func (g *Group) selectFollowers(peers []raftnode.Peer, behind func(wal.ReplicaID
 	return selected
 }
 
-// directStalled reports whether a commit needs the selected followers, because direct replicas are slow.
+// directStalled reports whether a commit needs the selected followers, because direct ones are slow. They cannot
+// make up for the leader's disk, for which an acknowledgement waits in any case.
 func (g *Group) directStalled(peers []raftnode.Peer, selected []wal.ReplicaID, now time.Duration) bool {
 	r := g.routes
 	if r.needed == 1 {
@@ -238,7 +242,7 @@ func (g *Group) directStalled(peers []raftnode.Peer, selected []wal.ReplicaID, n
 	}
 	var prompt int
 	for _, p := range peers {
-		if !p.Learner && !slices.Contains(selected, p.ID) && p.Match >= r.horizon {
+		if !p.Learner && !slices.Contains(selected, p.ID) && (p.Match >= r.horizon || p.ID == g.c.Self) {
 			prompt++
 		}
 	}
@@ -281,7 +285,7 @@ func (g *Group) routeByRaft(peers []raftnode.Peer, id wal.ReplicaID) message.Rou
 		return message.RouteChanging
 	case !g.streams(p): // a probe would be uploaded again after every heartbeat
 		return message.RouteBehind
-	case direct < g.routes.needed:
+	case direct < g.routes.needed: // a direct follower has dropped out
 		return message.RouteBehind
 	case p.WindowFull:
 		return message.RouteWindow
