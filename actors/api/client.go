@@ -75,8 +75,8 @@ type Client struct {
 	pending   *pendingChanges              // of the request under way; may be nil
 	commits   commitSeries
 
-	unconfirmed    map[wal.GroupID]struct{} // partitions that got batches with acks=0
-	slowPartitions []wal.GroupID            // see needsFastCommits
+	unconfirmed map[wal.GroupID]struct{} // partitions that got batches with acks=0
+	slowWrites  []slowWrite              // oldest first; see needsFastCommits
 }
 
 // Anonymous is the principal of clients that have not authenticated.

@@ -96,10 +96,10 @@ func (f *fetchCall) redirectPaused(p *fetchPart) bool {
 	return f.Monotonic() < last.pausedUntil
 }
 
-// forgetsFollower reports whether a follower has to name itself as the preferred replica. kafka-python 3 returns to the
+// forgetsFollower reports whether a follower has to name itself as the preferred replica. kafka-python 3.0 returns to the
 // leader after each response that names none. Other clients would drop the records of a response that names one.
 func (f *fetchCall) forgetsFollower(p *fetchPart) bool {
-	if f.rack == "" || !strings.HasPrefix(f.Client.Software, "kafka-python 3.") {
+	if f.rack == "" || !strings.HasPrefix(f.Client.Software, "kafka-python 3.0.") {
 		return false
 	}
 	v := f.View()
@@ -107,7 +107,7 @@ func (f *fetchCall) forgetsFollower(p *fetchPart) bool {
 	return self != nil && self.Rack == f.rack && v.Leader(p.part.Group).Leader != v.NodeID
 }
 
-// leaveDeadFollowers begins the software names of clients that, like librdkafka, return to the leader when their
+// leaveDeadFollowers has the prefixes of the software names of clients that, like librdkafka, return to the leader when their
 // preferred replica is down. franz-go does not, and its users may give it any name.
 var leaveDeadFollowers = []string{"apache-kafka-java", "sarama", "kafka-python"}
 

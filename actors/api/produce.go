@@ -149,7 +149,7 @@ func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *clu
 	m := &message.AppendBatch{Raw: valid, Header: h, Acks: p.req.Acks, Deadline: now.Add(timeout), LeaderEpoch: kafka.NoLeaderEpoch, Free: free}
 	m.User = p.Client.user
 	if cfg.StoreReplication == config.StoreAll {
-		m.NeedsFastCommits = p.Client.needsFastCommits(&m.Header, part.Group)
+		m.NeedsFastCommits = p.Client.needsFastCommits(&m.Header, part.Group, p.Monotonic())
 	}
 	if h.Transactional() {
 		// From version 12 on, the first batch for a partition adds it to the transaction (KIP-890).

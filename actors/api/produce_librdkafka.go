@@ -3,6 +3,7 @@ package api
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"chronik/protocol/batch"
 	"chronik/wal"
@@ -14,18 +15,30 @@ import (
 // maxSlowPartitions is for how many partitions of a node such a producer can wait for the object store.
 const maxSlowPartitions = 10
 
+// slowWritesFor is how long a partition counts after its last batch.
+const slowWritesFor = 30 * time.Second
+
+// slowWrite is a producer's last batch to a partition in the mode all.
+type slowWrite struct {
+	group wal.GroupID
+	at    time.Duration
+}
+
 // usesLibrdkafka reports whether the client is librdkafka, or one of its bindings.
 func (c *Client) usesLibrdkafka() bool {
 	return strings.Contains(c.Software, "rdkafka") || strings.HasPrefix(c.Software, "confluent-kafka")
 }
 
-// needsFastCommits is called for each batch to a partition in the mode all. It reports whether the producer writes to too many.
-func (c *Client) needsFastCommits(h *batch.Header, group wal.GroupID) bool {
+// needsFastCommits is called for each batch to a partition in the mode all. It reports whether the producer has recently
+// written to too many.
+func (c *Client) needsFastCommits(h *batch.Header, group wal.GroupID, now time.Duration) bool {
 	if h.ProducerID < 0 || !c.usesLibrdkafka() {
 		return false
 	}
-	if len(c.slowPartitions) <= maxSlowPartitions && !slices.Contains(c.slowPartitions, group) {
-		c.slowPartitions = append(c.slowPartitions, group)
+	writes := slices.DeleteFunc(c.slowWrites, func(w slowWrite) bool { return w.group == group || now-w.at > slowWritesFor })
+	if len(writes) > maxSlowPartitions {
+		writes = slices.Delete(writes, 0, 1)
 	}
-	return len(c.slowPartitions) > maxSlowPartitions
+	c.slowWrites = append(writes, slowWrite{group, now})
+	return len(c.slowWrites) > maxSlowPartitions
 }

@@ -24,10 +24,13 @@ func TestWhoNeedsFastCommits(t *testing.T) {
 	} {
 		client, got := &Client{Software: c.software}, false
 		for i := range 3 * c.partitions {
-			got = client.needsFastCommits(&batch.Header{ProducerID: c.producer}, i%c.partitions)
+			got = client.needsFastCommits(&batch.Header{ProducerID: c.producer}, i%c.partitions, 0)
 		}
-		if got != c.want || len(client.slowPartitions) > maxSlowPartitions+1 {
-			t.Errorf("%+v: %v, remembering %d partitions", c, got, len(client.slowPartitions))
+		if got != c.want || len(client.slowWrites) > maxSlowPartitions+1 {
+			t.Errorf("%+v: %v, remembering %d partitions", c, got, len(client.slowWrites))
+		}
+		if client.needsFastCommits(&batch.Header{ProducerID: c.producer}, 0, 2*slowWritesFor) {
+			t.Errorf("%+v: partitions that have moved away still count", c)
 		}
 	}
 }

@@ -58,6 +58,13 @@ func (g *Group) RaiseTerm(term wal.Term) {
 	g.kick()
 }
 
+// Reelect has a leader start a new term, unless one is about to start, or it could not win.
+func (g *Group) Reelect() {
+	if g.Leading() && !g.rn.Transferring() && g.majorityConnected() {
+		g.RaiseTerm(g.role.Term + 1)
+	}
+}
+
 // followElection adapts the planned campaigns to a new role.
 func (g *Group) followElection(was, now raftnode.Role) {
 	g.first = false

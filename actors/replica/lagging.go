@@ -2,6 +2,7 @@ package replica
 
 import (
 	"slices"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -54,24 +55,29 @@ func (r *Replica) tickLagging(ctx actor.Context, v *view) {
 // so that their elections do not coincide.
 const strandedTicks, staggerTicks = 20, 10
 
+// preferenceLasts is how long franz-go keeps a preferred replica, with a margin.
+const preferenceLasts = 31 * time.Minute
+
 // redirected is what a leader knows of the consumers with NeedsNewEpoch that it has sent to a follower in this term.
 type redirected struct {
-	sent   bool
-	absent uint8 // ticks since the follower's node disconnected
+	until  time.Duration // monotonic: when the last of them asks the leader again
+	absent uint8         // ticks since the follower's node disconnected
 }
 
 // expectRedirect records that such a consumer is about to be sent to the replica on a node.
-func (s *inSync) expectRedirect(node wal.ReplicaID) {
+func (s *inSync) expectRedirect(node wal.ReplicaID, now time.Duration) {
 	for i := range s.others {
 		if o := &s.others[i]; o.id.Registration() == node {
-			o.redirected.sent = true
+			o.redirected.until = now + preferenceLasts
 		}
 	}
 }
 
 // strands reports whether consumers may wait at a follower that is gone.
 func (r *Replica) strands(o seen) bool {
-	return o.redirected.sent && r.o.Node.Link(o.id) == nil && slices.Contains(r.log.conf().GetVoters(), uint64(o.id))
+	node := r.o.Node
+	used := o.redirected.until > 0 && node.Env.Clock.Monotonic() < o.redirected.until
+	return used && node.Link(o.id) == nil && slices.Contains(r.log.conf().GetVoters(), uint64(o.id))
 }
 
 // tickStranded starts a new leader epoch for stranded consumers.
@@ -85,7 +91,7 @@ func (r *Replica) tickStranded() {
 		o.redirected.absent++
 		if o.redirected.absent >= strandedTicks+uint8(r.o.Group%staggerTicks) {
 			o.redirected = redirected{}
-			r.g.RaiseTerm(r.g.Role().Term + 1)
+			r.g.Reelect()
 			return
 		}
 	}

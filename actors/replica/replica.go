@@ -245,10 +245,7 @@ func (r *Replica) receive(ctx actor.Context) {
 	case *actor.Started:
 		r.started(ctx)
 	case *message.AppendBatch:
-		if m.NeedsFastCommits {
-			r.g.KeepCommitsFast()
-		}
-		r.appends.append(ctx, r.view(), m)
+		r.append(ctx, m)
 	case *message.Fetch:
 		r.g.ExpectReads()
 		r.fetch(ctx, m)
@@ -329,9 +326,16 @@ func (r *Replica) started(ctx actor.Context) {
 	r.born = nil
 }
 
+func (r *Replica) append(ctx actor.Context, m *message.AppendBatch) {
+	if m.NeedsFastCommits {
+		r.g.KeepCommitsFast()
+	}
+	r.appends.append(ctx, r.view(), m)
+}
+
 func (r *Replica) fetch(ctx actor.Context, m *message.Fetch) {
 	if m.NeedsNewEpoch {
-		r.isr.expectRedirect(m.Nearest)
+		r.isr.expectRedirect(m.Nearest, r.o.Node.Env.Clock.Monotonic())
 	}
 	r.parked.fetch(ctx, reader{r.view()}, m)
 }

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"sync"
 
 	"chronik/actors/objectstore"
@@ -43,8 +42,8 @@ type part struct {
 // body spreads that work too.
 func readPart(key string, body *bufio.Reader, limit, expected int64) (*part, error) {
 	p, hash := &part{}, md5.New()
-	hashed := !strings.HasPrefix(key, objectstore.TransitDir) // their readers authenticate them, and MD5 is slow
-	if limit == partSize && expected > partSize/2 {
+	hashed := !objectstore.IsTransit(key)           // their readers authenticate them, and MD5 is slow
+	if limit == partSize && expected > partSize/2 { // a smaller body would hold several times the memory that its caller counts
 		p.pooled = partBuffers.Get().(*[partSize]byte)
 		p.data = p.pooled[:0]
 	} else {

@@ -101,8 +101,9 @@ func TestReportOfAnotherTermSendsNoConsumerBack(t *testing.T) {
 }
 
 func TestNewEpochForConsumersOfADeadFollower(t *testing.T) {
-	for name, c := range map[string]struct{ needsEpoch, redirected, dies, crowded, newEpoch bool }{
+	for name, c := range map[string]struct{ needsEpoch, redirected, dies, crowded, longAgo, newEpoch bool }{
 		"among many replicas":       {needsEpoch: true, redirected: true, dies: true, crowded: true, newEpoch: true},
+		"sent long ago":             {needsEpoch: true, redirected: true, dies: true, longAgo: true},
 		"stranded":                  {needsEpoch: true, redirected: true, dies: true, newEpoch: true},
 		"they return by themselves": {redirected: true, dies: true},
 		"nobody was sent":           {needsEpoch: true, dies: true},
@@ -117,6 +118,9 @@ func TestNewEpochForConsumersOfADeadFollower(t *testing.T) {
 			m.Nearest = f.Replica.Registration()
 			m.NeedsNewEpoch = c.needsEpoch
 			equal(t, name+": sent away", b.fetch(l, m).Wait().Elsewhere, true)
+		}
+		if c.longAgo {
+			b.RunFor(32 * time.Minute)
 		}
 		if c.crowded { // such a node lets an idle group quiesce at once
 			l.Actors.Replicas.Store(10_000)

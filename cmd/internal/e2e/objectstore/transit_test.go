@@ -72,7 +72,7 @@ func startTransit(t *testing.T, store transitStore, mode string, partitions int3
 // awaitRise waits until a counter of the cluster has risen.
 func (r *transitRun) awaitRise(counter string, from, by int64) {
 	r.t.Helper()
-	e2e.Eventually(r.t, 2*time.Minute, "a rise of "+counter, func() error {
+	e2e.Eventually(r.t, 6*time.Minute, "a rise of "+counter, func() error { // a pause lasts up to five minutes
 		r.load.AwaitMore(r.t, 8, 10*time.Second) // also spares the nodes most requests for metrics
 		if got := e2e.SeriesTotal(r.t, counter, r.Nodes...) - from; got < by {
 			return fmt.Errorf("it rose by %d; fallbacks: %v", got, e2e.Series(r.t, transitFallbacks, r.Nodes...))
