@@ -3,6 +3,7 @@ package transit
 import (
 	"context"
 	"errors"
+	"time"
 
 	"chronik/actors/cluster"
 	"chronik/actors/objectstore"
@@ -13,7 +14,7 @@ import (
 // listings in a row contain. earlier is the first of them. A mistake would cost a fallback, and no data.
 func (p *Packer) planSweep(earlier map[string]bool) {
 	node := p.service.node
-	p.box.After(max(node.Config().Tiering.Sweep, deleteAfter), func() {
+	p.afterSweepInterval(p.service.now(), func() {
 		leads := node.View.Leader(wal.MetaGroup).Leader == node.View.NodeID
 		if !leads || !node.View.Image().AtLeast(cluster.Level8) {
 			p.planSweep(nil)
@@ -24,6 +25,16 @@ func (p *Packer) planSweep(earlier map[string]bool) {
 			p.box.Post(func() { p.planSweep(listed) })
 		})
 	})
+}
+
+// afterSweepInterval calls f once the interval has passed since a monotonic time. The interval may change meanwhile.
+func (p *Packer) afterSweepInterval(since time.Duration, f func()) {
+	left := since + max(p.service.node.Config().Tiering.Sweep, deleteAfter) - p.service.now()
+	if left <= 0 {
+		f()
+		return
+	}
+	p.box.After(min(left, reportEvery), func() { p.afterSweepInterval(since, f) })
 }
 
 // sweep deletes the listed objects that are in earlier, and returns those that remain. Failures show in the store's
