@@ -198,7 +198,7 @@ func TestModeAllKeepsCommitsFastOnRequest(t *testing.T) {
 		LeaderEpoch: kafka.NoLeaderEpoch, NeedsFastCommits: true})
 	r.measure(5 * time.Second)
 	r.measure(10 * time.Second)
-	counted := r.metric(`chronik_transit_direct_bytes_total{cause="librdkafka"}`)
+	counted := r.metric(`chronik_transit_direct_bytes_total{cause="producer_waits"}`)
 	if r.percentile(100) > 20*time.Millisecond || r.crossings() > 1.4 || counted < float64(r.produced) {
 		t.Errorf("%v; %v bytes counted", &r.rackCounts, counted)
 	}

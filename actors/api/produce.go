@@ -148,7 +148,7 @@ func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *clu
 	timeout := time.Duration(max(p.req.TimeoutMillis, 0)) * time.Millisecond
 	m := &message.AppendBatch{Raw: valid, Header: h, Acks: p.req.Acks, Deadline: now.Add(timeout), LeaderEpoch: kafka.NoLeaderEpoch, Free: free}
 	m.User = p.Client.user
-	if cfg.StoreReplication == config.StoreAll {
+	if cfg.StoreReplication == config.StoreAll || p.Client.slowWrites != nil {
 		m.NeedsFastCommits = p.Client.needsFastCommits(&m.Header, part.Group, p.Monotonic())
 	}
 	if h.Transactional() {

@@ -18,7 +18,7 @@ const maxSlowPartitions = 10
 // slowWritesFor is how long a partition counts after its last batch.
 const slowWritesFor = 30 * time.Second
 
-// slowWrite is a producer's last batch to a partition in the mode all.
+// slowWrite is a producer's last batch to a partition.
 type slowWrite struct {
 	group wal.GroupID
 	at    time.Duration
@@ -29,8 +29,8 @@ func (c *Client) usesLibrdkafka() bool {
 	return strings.Contains(c.Software, "rdkafka") || strings.HasPrefix(c.Software, "confluent-kafka")
 }
 
-// needsFastCommits is called for each batch to a partition in the mode all. It reports whether the producer has recently
-// written to too many.
+// needsFastCommits reports whether the producer has recently written to too many partitions. It is called for each batch
+// from the first one to a topic in the mode all: other topics share the five requests.
 func (c *Client) needsFastCommits(h *batch.Header, group wal.GroupID, now time.Duration) bool {
 	if h.ProducerID < 0 || !c.usesLibrdkafka() {
 		return false

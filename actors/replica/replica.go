@@ -327,7 +327,7 @@ func (r *Replica) started(ctx actor.Context) {
 }
 
 func (r *Replica) append(ctx actor.Context, m *message.AppendBatch) {
-	if m.NeedsFastCommits {
+	if r.cfg.StoreReplication == config.StoreAll && (m.NeedsFastCommits || r.log.slowsTransaction(&m.Header)) {
 		r.g.KeepCommitsFast()
 	}
 	r.appends.append(ctx, r.view(), m)
