@@ -196,8 +196,11 @@ func TestModeAllKeepsCommitsFastOnRequest(t *testing.T) {
 	node := leader.Handle.Node
 	node.Runtime.System.Root.Send(node.View.Replica(r.partition().Group), &message.AppendBatch{Raw: slices.Clone(r.batch), Header: header,
 		LeaderEpoch: kafka.NoLeaderEpoch, NeedsFastCommits: true})
-	r.measure(5 * time.Second)
+	r.measure(time.Second)
 	r.measure(10 * time.Second)
+	if n := r.metric("chronik_transit_fallbacks_total"); n != 1 {
+		t.Errorf("%v fallbacks, though only one follower has to leave the store", n)
+	}
 	counted := r.metric(`chronik_transit_direct_bytes_total{cause="producer_waits"}`)
 	if r.percentile(100) > 20*time.Millisecond || r.crossings() > 1.4 || counted < float64(r.produced) {
 		t.Errorf("%v; %v bytes counted", &r.rackCounts, counted)

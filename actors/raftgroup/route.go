@@ -21,8 +21,6 @@ const (
 	stallAfter = 80 * time.Millisecond
 	// avoidFor is how long a follower that has stalled a commit is the last choice for the direct route.
 	avoidFor = 5 * time.Minute
-	// fastFor is how long KeepCommitsFast lasts.
-	fastFor = 30 * time.Second
 	// A partition earns a byte of credit for each that it appends, and pays the minimum rate. It starts to use the store
 	// with credit for startSeconds, and stops when none is left.
 	startSeconds, maxSeconds = 2, 4
@@ -40,8 +38,7 @@ type Routes struct {
 	followers []routed // the voters in other racks
 	// needed is how many replicas must stay direct, including the leader.
 	needed int
-	// fastUntil is until when the mode all acts like one.
-	fastUntil time.Duration
+	fast   fastCommits
 
 	minRate  int64
 	credit   int64
@@ -63,13 +60,6 @@ type routed struct {
 
 // Routes returns the group's routes, for reading only. The result may be nil.
 func (g *Group) Routes() *Routes { return g.routes }
-
-// KeepCommitsFast has the mode all act like one for a while.
-func (g *Group) KeepCommitsFast() {
-	if g.routes != nil {
-		g.routes.fastUntil = g.c.Node.Env.Clock.Monotonic() + fastFor
-	}
-}
 
 // ThroughStore reports whether the appends for the node with a registration number go through the object store.
 func (r *Routes) ThroughStore(node wal.ReplicaID) bool {
@@ -105,9 +95,9 @@ func (r *Routes) earn(now time.Duration, bytes int) {
 	r.creditAt = now
 }
 
-// set changes a follower's route. A fallback begins a pause, during which its cause stays.
+// set changes a follower's route. A fallback begins a pause, during which its cause stays; fastCommits has its own timing.
 func (f *routed) set(route message.Route, now time.Duration) {
-	if f.route == message.RouteStore && route > message.RouteStore {
+	if f.route == message.RouteStore && route > message.RouteStore && route != message.RouteProducer {
 		if route == message.RouteStalled { // disks stall now and then, and an attempt costs little
 			f.pause = transit.Pause{}
 		}
@@ -139,7 +129,7 @@ func (g *Group) PlanRoutes(in Routing) {
 	if in.Mode == config.StoreAll {
 		unselected = message.RouteProducer
 	}
-	if in.Mode == config.StoreOne || now < r.fastUntil {
+	if in.Mode == config.StoreOne || now < r.fast.until {
 		r.needed = max(len(g.rn.Conf().GetVoters())/2+1, in.MinInSync)
 	}
 	// behind is also true for a learner, and for a voter that is disconnected.
@@ -149,13 +139,19 @@ func (g *Group) PlanRoutes(in Routing) {
 	}
 	g.updateFollowers()
 	selected := g.selectFollowers(peers, behind)
-	stalled := g.directStalled(peers, selected, now)
+	// A follower that leaves the store in the mode all is behind for a moment, which is no reason to recall the others.
+	leaving := slices.ContainsFunc(r.followers, func(f routed) bool { return f.route == message.RouteStore && !slices.Contains(selected, f.id) })
+	stalled := (in.Mode == config.StoreOne || !leaving) && g.directStalled(peers, selected, now)
+	for i := range r.followers { // first, since the others' routes depend on these
+		if f := &r.followers[i]; !slices.Contains(selected, f.id) {
+			f.set(unselected, now)
+		}
+	}
 	for i := range r.followers {
 		f := &r.followers[i]
 		starting := f.route != message.RouteStore
 		switch {
 		case !slices.Contains(selected, f.id):
-			f.set(unselected, now)
 		case behind(f.id):
 			f.set(message.RouteBehind, now)
 		case r.credit == 0 || (starting && r.credit < startSeconds*r.minRate):

@@ -1,18 +1,40 @@
 package replica
 
-import "chronik/protocol/batch"
+import (
+	"time"
 
-// With object.store.replication=all, a producer gets only five batches to a partition in each half second. If they are small,
-// a transaction with a backlog times out, and so does each repetition.
+	"chronik/actors/message"
+	"chronik/protocol/batch"
+)
 
-// smallBatch is the size below which five batches in half a second are too few for a transaction.
-const smallBatch = 64 << 10
+// With object.store.replication=all, a producer gets five batches to a partition in half a second. Java's default buffer of
+// 32 MiB then takes longer than its timeouts, unless the batches are large.
+const (
+	// For delivery.timeout.ms and max.block.ms, of 120 and 60 s.
+	largeBatch, deliveryTolerance = 64 << 10, 30 * time.Second
+	// For the transactions of Kafka Streams, of 10 s.
+	largeTransactionalBatch, transactionTolerance = 512 << 10, 4 * time.Second
+)
 
-// slowsTransaction reports whether a small transactional batch is the last that its producer may have in flight.
-func (l *partitionLog) slowsTransaction(h *batch.Header) bool {
-	if !h.Transactional() || h.Size >= smallBatch {
-		return false
-	}
+// pipelineTolerance returns how long the producer of a new batch may be held up, if the batch is small and the last that it
+// may have in flight. Otherwise it returns 0.
+func (l *partitionLog) pipelineTolerance(h *batch.Header) time.Duration {
 	p := l.end.Producers[h.ProducerID]
-	return p != nil && len(p.Batches) >= window-1 && p.Batches[len(p.Batches)-(window-1)].Base >= l.high
+	full := p != nil && len(p.Batches) >= window-1 && p.Batches[len(p.Batches)-(window-1)].Base >= l.high
+	switch {
+	case full && h.Transactional() && h.Size < largeTransactionalBatch:
+		return transactionTolerance
+	case full && h.Size < largeBatch:
+		return deliveryTolerance
+	}
+	return 0
+}
+
+// keepProducerGoing speeds up commits for a producer that cannot wait for the object store.
+func (r *Replica) keepProducerGoing(m *message.AppendBatch) {
+	if m.NeedsFastCommits {
+		r.g.KeepCommitsFast()
+	} else if tolerance := r.log.pipelineTolerance(&m.Header); tolerance > 0 {
+		r.g.PipelineFull(tolerance)
+	}
 }

@@ -327,8 +327,8 @@ func (r *Replica) started(ctx actor.Context) {
 }
 
 func (r *Replica) append(ctx actor.Context, m *message.AppendBatch) {
-	if r.cfg.StoreReplication == config.StoreAll && (m.NeedsFastCommits || r.log.slowsTransaction(&m.Header)) {
-		r.g.KeepCommitsFast()
+	if r.cfg.StoreReplication == config.StoreAll {
+		r.keepProducerGoing(m)
 	}
 	r.appends.append(ctx, r.view(), m)
 }

@@ -31,8 +31,8 @@ var causes = [message.Routes]struct{ label, problem, advice string }{
 	message.RouteBehind:   {"follower_behind", "followers are not in sync", "check their disks and connections"},
 	message.RouteChanging: {"changing", "leaders or replicas are moving", "wait for the moves to end"},
 	message.RouteWindow:   {"window_full", "single partitions get over about 25 MB/s or 6,000 batches a second", "add partitions"},
-	message.RouteProducer: {"producer_waits", "producers would time out: transactions with small batches, or idempotent librdkafka " +
-		"with over 10 partitions on a node", "raise batch.size, use fewer partitions, or use the mode one"},
+	message.RouteProducer: {"producer_waits", "producers would time out: they have a backlog of small batches, or are idempotent " +
+		"librdkafka with over 10 partitions on a node", "raise batch.size, use fewer partitions, or use the mode one"},
 	message.RouteStalled: {"slow_commit", "commits take over 100 ms, and so need every follower",
 		"check the nodes' disks and CPUs"},
 	message.RouteLarge: {"large_batch", "batches have about 4 MiB or more", "let producers send smaller batches"},
