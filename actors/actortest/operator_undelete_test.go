@@ -56,6 +56,8 @@ func (o *operator) suspendRetention(s *site, topic string) (expired func() bool)
 	s.c.RunFor(90 * time.Second)
 	o.undelete(s, "")
 	s.c.RunFor(3 * time.Second)
+	// A transaction that was open at the deletion has timed out since. Its marker follows the record, and expires too.
+	s.topics[topic].giveUp(s.listOffset(topic, latestOffset))
 	return func() bool { return s.listOffset(topic, earliestOffset) > r.offset }
 }
 
@@ -350,7 +352,7 @@ func TestSoftDeletedTopics(t *testing.T) {
 			if s.listOffset(topic, earliestOffset) > r.offset {
 				o.t.Error("the record has expired before consumers could read it")
 			}
-			s.topics[topic].giveUp(r.offset + 1)
+			s.topics[topic].giveUp(s.listOffset(topic, latestOffset)) // a transaction's marker may follow the record
 			s.Await("retention", func() bool { return s.listOffset(topic, earliestOffset) > r.offset })
 		},
 		"give way to a transaction": func(o *operator, s *site) {
