@@ -2,7 +2,6 @@ package replica
 
 import (
 	"slices"
-	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -55,29 +54,24 @@ func (r *Replica) tickLagging(ctx actor.Context, v *view) {
 // so that their elections do not coincide.
 const strandedTicks, staggerTicks = 20, 10
 
-// preferenceLasts is how long franz-go keeps a preferred replica, with a margin.
-const preferenceLasts = 31 * time.Minute
-
 // redirected is what a leader knows of the consumers with NeedsNewEpoch that it has sent to a follower in this term.
 type redirected struct {
-	until  time.Duration // monotonic: when the last of them asks the leader again
-	absent uint8         // ticks since the follower's node disconnected
+	sent   bool  // it never expires: older versions of franz-go keep their preference for ever
+	absent uint8 // ticks since the follower's node disconnected
 }
 
 // expectRedirect records that such a consumer is about to be sent to the replica on a node.
-func (s *inSync) expectRedirect(node wal.ReplicaID, now time.Duration) {
+func (s *inSync) expectRedirect(node wal.ReplicaID) {
 	for i := range s.others {
 		if o := &s.others[i]; o.id.Registration() == node {
-			o.redirected.until = now + preferenceLasts
+			o.redirected.sent = true
 		}
 	}
 }
 
 // strands reports whether consumers may wait at a follower that is gone.
 func (r *Replica) strands(o seen) bool {
-	node := r.o.Node
-	used := o.redirected.until > 0 && node.Env.Clock.Monotonic() < o.redirected.until
-	return used && node.Link(o.id) == nil && slices.Contains(r.log.conf().GetVoters(), uint64(o.id))
+	return o.redirected.sent && r.o.Node.Link(o.id) == nil && slices.Contains(r.log.conf().GetVoters(), uint64(o.id))
 }
 
 // tickStranded starts a new leader epoch for stranded consumers.
@@ -88,10 +82,10 @@ func (r *Replica) tickStranded() {
 			o.redirected.absent = 0
 			continue
 		}
-		o.redirected.absent++
-		if o.redirected.absent >= strandedTicks+uint8(r.o.Group%staggerTicks) {
+		if o.redirected.absent < strandedTicks+uint8(r.o.Group%staggerTicks) {
+			o.redirected.absent++
+		} else if r.g.Reelect() {
 			o.redirected = redirected{}
-			r.g.Reelect()
 			return
 		}
 	}

@@ -335,7 +335,7 @@ func (r *Replica) append(ctx actor.Context, m *message.AppendBatch) {
 
 func (r *Replica) fetch(ctx actor.Context, m *message.Fetch) {
 	if m.NeedsNewEpoch {
-		r.isr.expectRedirect(m.Nearest, r.o.Node.Env.Clock.Monotonic())
+		r.isr.expectRedirect(m.Nearest)
 	}
 	r.parked.fetch(ctx, reader{r.view()}, m)
 }

@@ -103,7 +103,7 @@ func TestReportOfAnotherTermSendsNoConsumerBack(t *testing.T) {
 func TestNewEpochForConsumersOfADeadFollower(t *testing.T) {
 	for name, c := range map[string]struct{ needsEpoch, redirected, dies, crowded, longAgo, newEpoch bool }{
 		"among many replicas":       {needsEpoch: true, redirected: true, dies: true, crowded: true, newEpoch: true},
-		"sent long ago":             {needsEpoch: true, redirected: true, dies: true, longAgo: true},
+		"sent long ago":             {needsEpoch: true, redirected: true, dies: true, longAgo: true, newEpoch: true},
 		"stranded":                  {needsEpoch: true, redirected: true, dies: true, newEpoch: true},
 		"they return by themselves": {redirected: true, dies: true},
 		"nobody was sent":           {needsEpoch: true, dies: true},
