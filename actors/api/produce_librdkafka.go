@@ -29,8 +29,8 @@ func (c *Client) usesLibrdkafka() bool {
 	return strings.Contains(c.Software, "rdkafka") || strings.HasPrefix(c.Software, "confluent-kafka")
 }
 
-// needsFastCommits reports whether the producer has recently written to too many partitions. It is called for each batch
-// from the first one to a topic in the mode all: other topics share the five requests.
+// needsFastCommits reports whether the producer has recently written to too many partitions. Once a connection has written
+// to a topic in the mode all, every batch counts, since all topics share its five requests.
 func (c *Client) needsFastCommits(h *batch.Header, group wal.GroupID, now time.Duration) bool {
 	if h.ProducerID < 0 || !c.usesLibrdkafka() {
 		return false

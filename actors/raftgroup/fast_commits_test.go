@@ -5,25 +5,40 @@ import (
 	"time"
 )
 
+// TestFastCommitsLastOnlyForABacklog has one producer write to two partitions, beginning at different times.
 func TestFastCommitsLastOnlyForABacklog(t *testing.T) {
-	const step, tolerance, run = 10 * time.Millisecond, 30 * time.Second, 150 * time.Second
+	const step, begin, run = 10 * time.Millisecond, time.Minute, 10 * time.Minute
+	schedule := TrialSchedule{After: 20 * time.Second, Every: 30 * time.Second}
 	for name, c := range map[string]struct {
-		slowEvery   time.Duration // of a full pipeline, while commits are slow
-		backlog     bool
-		least, most time.Duration // with fast commits
+		slowEvery, fastEvery time.Duration // of a full pipeline, by the speed of commits
+		backlogFor           time.Duration // it fills the pipeline at every step if commits are fast
+		least, most          time.Duration // with fast commits
 	}{
-		"a backlog":   {500 * time.Millisecond, true, run - tolerance - time.Second, run - tolerance},
-		"keeping up":  {100 * time.Millisecond, false, 4 * trialFor, 5 * trialFor},
-		"rare bursts": {5 * time.Second, true, 0, 0},
+		"a lasting backlog": {500 * time.Millisecond, time.Hour, run, run - 31*time.Second, run - 30*time.Second},
+		"a backlog, then a stall now and then": {500 * time.Millisecond, 7 * time.Second, time.Minute, backlogFor,
+			backlogFor + 40*time.Second},
+		"keeping up":  {50 * time.Millisecond, time.Hour, 0, 19 * trialFor, 20 * trialFor},
+		"rare bursts": {5 * time.Second, time.Hour, run, 0, 0},
 	} {
-		var f fastCommits
+		var first, second fastCommits
 		var fast time.Duration
-		for now := time.Minute; now < time.Minute+run; now += step {
-			if now < f.until && c.backlog || now%c.slowEvery == 0 {
-				f.pipelineFull(now, tolerance)
+		for now := begin; now < begin+run; now += step {
+			every := c.slowEvery
+			if first.active(now) && second.active(now) {
+				every = c.fastEvery
+				if now < begin+c.backlogFor {
+					every = step
+				}
 			}
-			if now < f.until {
+			if first.active(now) {
 				fast += step
+			}
+			if now%every != 0 {
+				continue
+			}
+			first.pipelineFull(now, schedule)
+			if now > begin+3*time.Second {
+				second.pipelineFull(now, schedule)
 			}
 		}
 		if fast < c.least || fast > c.most {

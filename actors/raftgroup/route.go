@@ -129,7 +129,7 @@ func (g *Group) PlanRoutes(in Routing) {
 	if in.Mode == config.StoreAll {
 		unselected = message.RouteProducer
 	}
-	if in.Mode == config.StoreOne || now < r.fast.until {
+	if in.Mode == config.StoreOne || r.fast.active(now) {
 		r.needed = max(len(g.rn.Conf().GetVoters())/2+1, in.MinInSync)
 	}
 	// behind is also true for a learner, and for a voter that is disconnected.
