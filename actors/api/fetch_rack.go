@@ -107,15 +107,15 @@ func (f *fetchCall) forgetsFollower(p *fetchPart) bool {
 	return self != nil && self.Rack == f.rack && v.Leader(p.part.Group).Leader != v.NodeID
 }
 
-// leaveDeadFollowers has the prefixes of the software names of clients that, like librdkafka, return to the leader when their
-// preferred replica is down. franz-go does not, and its users may give it any name.
+// leaveDeadFollowers has the prefixes of the software names of clients that return to the leader when their
+// preferred replica is down. franz-go and librdkafka 2.0 do not, and their users may give them any name.
 var leaveDeadFollowers = []string{"apache-kafka-java", "sarama", "kafka-python"}
 
-// needsNewEpoch reports whether the consumer may stay with a dead follower until the leader epoch changes.
+// needsNewEpoch reports whether the consumer may stay with a dead follower until the leader changes.
 func (f *fetchCall) needsNewEpoch() bool {
 	software := f.Client.Software
 	leaves := slices.ContainsFunc(leaveDeadFollowers, func(name string) bool { return strings.HasPrefix(software, name) })
-	return software != "" && !leaves && !f.Client.usesLibrdkafka() && len(f.Config().ClientRacks) > 0
+	return software != "" && !leaves && len(f.Config().ClientRacks) > 0
 }
 
 // mayBeStrandedKafkaJS reports whether a leader is listed as offline too, when another replica is. KafkaJS 2.2 waits five

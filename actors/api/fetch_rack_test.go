@@ -129,7 +129,7 @@ func TestOnlyUnknownClientsNeedANewEpoch(t *testing.T) {
 	}
 	mapRacks(d, "10.0.0.0/8:b")
 	for software, want := range map[string]bool{"kgo 1.22": true, "own-name 1": true, "": false, "apache-kafka-java 4.4.0": false,
-		"confluent-kafka-python 2.16.0-rdkafka-2.16.0": false} {
+		"librdkafka 2.0.2": true} {
 		d.client.Software = software
 		if f.needsNewEpoch() != want {
 			t.Errorf("%q: want %v", software, want)

@@ -58,15 +58,6 @@ func (g *Group) RaiseTerm(term wal.Term) {
 	g.kick()
 }
 
-// Reelect has a leader start a new term, unless one is about to start, or it could not win. It reports whether it did.
-func (g *Group) Reelect() bool {
-	if !g.Leading() || g.rn.Transferring() || !g.majorityConnected() {
-		return false
-	}
-	g.RaiseTerm(g.role.Term + 1)
-	return true
-}
-
 // followElection adapts the planned campaigns to a new role.
 func (g *Group) followElection(was, now raftnode.Role) {
 	g.first = false

@@ -47,17 +47,21 @@ func (r *Replica) tickLagging(ctx actor.Context, v *view) {
 	}
 }
 
-// franz-go retries a preferred replica that is down for 30 minutes, unless the leader epoch changes. So a leader that has
-// sent such consumers to a follower has itself elected again when that follower is gone.
+// franz-go retries a preferred replica that is down for 30 minutes, and librdkafka 2.0 for five, unless the leader changes.
+// So a leader that has sent such consumers to a follower hands over when that follower is gone.
 
 // A new epoch begins when the follower's node has been disconnected for strandedTicks. Partitions add up to staggerTicks,
 // so that their elections do not coincide.
 const strandedTicks, staggerTicks = 20, 10
 
+// maxTransfers is low because writes wait during each attempt.
+const maxTransfers = 3
+
 // redirected is what a leader knows of the consumers with NeedsNewEpoch that it has sent to a follower in this term.
 type redirected struct {
-	sent   bool  // it never expires: older versions of franz-go keep their preference for ever
-	absent uint8 // ticks since the follower's node disconnected
+	sent      bool  // it never expires: older versions of franz-go keep their preference for ever
+	transfers uint8 // attempts to hand over
+	absent    uint8 // ticks since the follower's node disconnected
 }
 
 // expectRedirect records that such a consumer is about to be sent to the replica on a node.
@@ -75,7 +79,7 @@ func (r *Replica) strands(o seen) bool {
 }
 
 // tickStranded starts a new leader epoch for stranded consumers.
-func (r *Replica) tickStranded() {
+func (r *Replica) tickStranded(ctx actor.Context) {
 	for i := range r.isr.others {
 		o := &r.isr.others[i]
 		if !r.strands(*o) {
@@ -84,8 +88,10 @@ func (r *Replica) tickStranded() {
 		}
 		if o.redirected.absent < strandedTicks+uint8(r.o.Group%staggerTicks) {
 			o.redirected.absent++
-		} else if r.g.Reelect() {
-			o.redirected = redirected{}
+		} else if r.g.Transfer(ctx, 0) {
+			o.redirected.absent = 0
+			o.redirected.transfers++
+			o.redirected.sent = o.redirected.transfers < maxTransfers
 			return
 		}
 	}

@@ -358,7 +358,7 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	r.tickRevival(ctx)
 	r.notify(ctx, m)
 	r.sweepInSync(ctx)
-	r.tickStranded()
+	r.tickStranded(ctx)
 	r.driveMembers(ctx)
 	v = r.view()
 	r.appends.command(ctx, v, r.retention.tick(v)...)

@@ -131,7 +131,7 @@ func TestNewEpochForConsumersOfADeadFollower(t *testing.T) {
 		b.RunFor(4 * time.Second)
 		next := b.put(b.values("b")).LeaderEpoch
 		equal(t, name+": a new epoch", next > epoch, c.newEpoch)
-		equal(t, name+": the leader", b.leader().ID, l.ID)
+		equal(t, name+": a new leader", b.leader().ID != l.ID, c.newEpoch)
 		b.RunFor(time.Minute)
 		equal(t, name+": the epoch a minute later", b.put(b.values("c")).LeaderEpoch, next)
 	}
