@@ -3,14 +3,12 @@
 package actortest
 
 import (
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/suite"
-	"chronik/actors/message"
 	"chronik/actors/objectstore"
 	"chronik/actors/peerlink/transit"
 	"chronik/protocol/batch"
@@ -188,22 +186,34 @@ func TestLinksReturnToTheStoreTogether(t *testing.T) {
 	}
 }
 
-func TestModeAllKeepsCommitsFastOnRequest(t *testing.T) {
+// TestModeAllDrainsABacklog has a producer that waits for each response, as Kafka Connect does. Through the store, its
+// backlog would take ten minutes.
+func TestModeAllDrainsABacklog(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	r := newRackScene(t, 1, 3, config.StoreAll, lightLoad)
 	leader, _ := r.replicas()
-	header, _ := batch.ParseHeader(r.batch)
-	node := leader.Handle.Node
-	node.Runtime.System.Root.Send(node.View.Replica(r.partition().Group), &message.AppendBatch{Raw: slices.Clone(r.batch), Header: header,
-		LeaderEpoch: kafka.NoLeaderEpoch, NeedsFastCommits: true})
-	r.measure(time.Second)
-	r.measure(10 * time.Second)
+	producer, left := r.c.NewClient("backlog"), 1200
+	full := batch.Build(batch.Params{}, []batch.Record{{Timestamp: kafka.Timestamp(Epoch.UnixMilli()), Value: make([]byte, 16_000)}})
+	var send func()
+	send = func() {
+		producer.Ask(KafkaAddr(leader.ID), produceRequest("t", 0, full), func(resp kmsg.Response, err error) {
+			if err != nil || resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode != 0 {
+				r.c.Fail("the backlog was refused: %v, %+v", err, resp)
+			}
+			if left--; left > 0 {
+				r.c.After(10*time.Millisecond, send) // its distance
+			}
+		})
+	}
+	send()
+	if !r.c.RunUntil(80*time.Second, func() bool { return left == 0 }) {
+		t.Fatalf("%d batches are left", left)
+	}
 	if n := r.metric("chronik_transit_fallbacks_total"); n != 1 {
 		t.Errorf("%v fallbacks, though only one follower has to leave the store", n)
 	}
-	counted := r.metric(`chronik_transit_direct_bytes_total{cause="producer_waits"}`)
-	if r.percentile(100) > 20*time.Millisecond || r.crossings() > 1.4 || counted < float64(r.produced) {
-		t.Errorf("%v; %v bytes counted", &r.rackCounts, counted)
+	if counted := r.metric(`chronik_transit_direct_bytes_total{cause="producer_waits"}`); counted < 1000*16_000 {
+		t.Errorf("%v bytes counted", counted)
 	}
-	r.awaitStore(30 * time.Second)
+	r.awaitStore(65 * time.Second)
 }

@@ -76,7 +76,7 @@ type Client struct {
 	commits   commitSeries
 
 	unconfirmed map[wal.GroupID]struct{} // partitions that got batches with acks=0
-	slowWrites  []slowWrite              // oldest first; see needsFastCommits
+	slow        *slowProducer            // may be nil
 }
 
 // Anonymous is the principal of clients that have not authenticated.

@@ -231,7 +231,7 @@ func (f *fetchCall) askReplica(p *fetchPart, wait time.Duration) {
 	p.token = askWithin(f.Call, wait+Patience, p.pid, func(r message.ReplyTo) any {
 		return &message.Fetch{ReplyTo: r, Offset: offset, MaxBytes: max(min(p.want.maxBytes, f.limit)-p.size, 0), MinOne: len(p.batches) == 0, Wait: wait, Withdrawn: true,
 			LeaderEpoch: p.want.epoch, LastFetchedEpoch: last, ReadCommitted: f.req.IsolationLevel == 1, Follower: f.req.Version >= 11, Nearest: nearest,
-			Undelayed: f.undelayed, NeedsNewEpoch: nearest != 0 && f.needsNewEpoch()}
+			Undelayed: f.undelayed, NeedsNewLeader: nearest != 0 && f.needsNewLeader()}
 	}, func(r *message.FetchReply, ok bool) { f.answered(p, r, ok) })
 }
 

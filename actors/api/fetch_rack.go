@@ -111,16 +111,16 @@ func (f *fetchCall) forgetsFollower(p *fetchPart) bool {
 // preferred replica is down. franz-go and librdkafka 2.0 do not, and their users may give them any name.
 var leaveDeadFollowers = []string{"apache-kafka-java", "sarama", "kafka-python"}
 
-// needsNewEpoch reports whether the consumer may stay with a dead follower until the leader changes.
-func (f *fetchCall) needsNewEpoch() bool {
+// needsNewLeader reports whether the consumer may stay with a dead follower until the leader changes.
+func (f *fetchCall) needsNewLeader() bool {
 	software := f.Client.Software
 	leaves := slices.ContainsFunc(leaveDeadFollowers, func(name string) bool { return strings.HasPrefix(software, name) })
 	return software != "" && !leaves && len(f.Config().ClientRacks) > 0
 }
 
-// mayBeStrandedKafkaJS reports whether a leader is listed as offline too, when another replica is. KafkaJS 2.2 waits five
+// mayBeStuckKafkaJS reports whether a leader is listed as offline too, when another replica is. KafkaJS 2.2 waits five
 // minutes for a preferred replica that is down, because it looks for the leader in that list by mistake. Having found it,
 // it reads from the leader. It sends no software name, and is known only by its request versions.
-func (c *Call) mayBeStrandedKafkaJS(req *kmsg.MetadataRequest) bool {
+func (c *Call) mayBeStuckKafkaJS(req *kmsg.MetadataRequest) bool {
 	return req.Version == kafkaJSMetadata && !c.Client.notKafkaJS && c.mappedRack() != ""
 }

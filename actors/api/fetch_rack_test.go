@@ -120,18 +120,18 @@ func TestFollowerNamesItselfOnlyToKafkaPython(t *testing.T) {
 	}
 }
 
-func TestOnlyUnknownClientsNeedANewEpoch(t *testing.T) {
+func TestOnlyUnknownClientsNeedANewLeader(t *testing.T) {
 	d := newRackedDesk(t)
 	f := &fetchCall{Call: &Call{Client: d.client}}
 	d.client.Software = "kgo 1.22"
-	if f.needsNewEpoch() {
-		t.Error("a new epoch without client.racks")
+	if f.needsNewLeader() {
+		t.Error("a new leader without client.racks")
 	}
 	mapRacks(d, "10.0.0.0/8:b")
 	for software, want := range map[string]bool{"kgo 1.22": true, "own-name 1": true, "": false, "apache-kafka-java 4.4.0": false,
 		"librdkafka 2.0.2": true} {
 		d.client.Software = software
-		if f.needsNewEpoch() != want {
+		if f.needsNewLeader() != want {
 			t.Errorf("%q: want %v", software, want)
 		}
 	}

@@ -166,7 +166,7 @@ func (c *Call) metadataTopic(im *cluster.Image, t *cluster.Topic, req *kmsg.Meta
 		s := c.partitionState(im, p)
 		y.ErrorCode, y.Partition, y.Leader, y.LeaderEpoch = int16(s.code), int32(p.Index), int32(s.leader), int32(s.epoch)
 		y.Replicas, y.ISR, y.OfflineReplicas = s.replicas, s.inSync, s.offline
-		if len(s.offline) > 0 && s.leader != kafka.NoNode && c.mayBeStrandedKafkaJS(req) {
+		if len(s.offline) > 0 && s.leader != kafka.NoNode && c.mayBeStuckKafkaJS(req) {
 			y.OfflineReplicas = append(y.OfflineReplicas, y.Leader)
 		}
 		x.Partitions = append(x.Partitions, y)

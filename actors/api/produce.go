@@ -32,6 +32,7 @@ type produceCall struct {
 	refused      string // error that makes a request with acks=0 close the connection, "" if none
 	recompressed int64  // bytes
 	waiters      appendWaiters
+	observed     bool // the connection's backlogTrial has seen a batch of this request
 }
 
 // produce answers Produce 3-13. Each batch is validated here and appended by the partition's replica,
@@ -148,8 +149,8 @@ func (p *produceCall) append(out *kmsg.ProduceResponseTopicPartition, topic *clu
 	timeout := time.Duration(max(p.req.TimeoutMillis, 0)) * time.Millisecond
 	m := &message.AppendBatch{Raw: valid, Header: h, Acks: p.req.Acks, Deadline: now.Add(timeout), LeaderEpoch: kafka.NoLeaderEpoch, Free: free}
 	m.User = p.Client.user
-	if cfg.StoreReplication == config.StoreAll || p.Client.slowWrites != nil {
-		m.NeedsFastCommits = p.Client.needsFastCommits(&m.Header, part.Group, p.Monotonic())
+	if p.req.Acks == -1 && (cfg.StoreReplication == config.StoreAll || p.Client.slow != nil) {
+		m.FastCommitsFor = p.fastCommitsFor(&m.Header, part.Group)
 	}
 	if h.Transactional() {
 		// From version 12 on, the first batch for a partition adds it to the transaction (KIP-890).

@@ -5,12 +5,12 @@ import (
 	"strings"
 	"time"
 
-	"chronik/protocol/batch"
 	"chronik/wal"
 )
 
 // An idempotent librdkafka producer has five requests under way, each with one partition. If they take half a second, as with
-// object.store.replication=all, it serves ten partitions a second, and the others wait until they time out.
+// object.store.replication=all, it serves ten partitions a second, and the others wait until they time out. A
+// backlogTrial would serve them only every 45 s.
 
 // maxSlowPartitions is for how many partitions of a node such a producer can wait for the object store.
 const maxSlowPartitions = 10
@@ -24,21 +24,20 @@ type slowWrite struct {
 	at    time.Duration
 }
 
+// slowWrites is ordered by time.
+type slowWrites []slowWrite
+
 // usesLibrdkafka reports whether the client is librdkafka, or one of its bindings.
 func (c *Client) usesLibrdkafka() bool {
 	return strings.Contains(c.Software, "rdkafka") || strings.HasPrefix(c.Software, "confluent-kafka")
 }
 
-// needsFastCommits reports whether the producer has recently written to too many partitions. Once a connection has written
-// to a topic in the mode all, every batch counts, since all topics share its five requests.
-func (c *Client) needsFastCommits(h *batch.Header, group wal.GroupID, now time.Duration) bool {
-	if h.ProducerID < 0 || !c.usesLibrdkafka() {
-		return false
-	}
-	writes := slices.DeleteFunc(c.slowWrites, func(w slowWrite) bool { return w.group == group || now-w.at > slowWritesFor })
+// add records a batch, and reports whether the producer has recently written to too many partitions.
+func (s *slowWrites) add(group wal.GroupID, now time.Duration) (tooMany bool) {
+	writes := slices.DeleteFunc(*s, func(w slowWrite) bool { return w.group == group || now-w.at > slowWritesFor })
 	if len(writes) > maxSlowPartitions {
 		writes = slices.Delete(writes, 0, 1)
 	}
-	c.slowWrites = append(writes, slowWrite{group, now})
-	return len(c.slowWrites) > maxSlowPartitions
+	*s = append(writes, slowWrite{group, now})
+	return len(*s) > maxSlowPartitions
 }

@@ -39,8 +39,8 @@ type AppendBatch struct {
 	// Barrier means that there is no batch, and Acks is 0. The reply comes when the sender's earlier batches
 	// would have been acknowledged with acks=1.
 	Barrier bool
-	// NeedsFastCommits means that the producer cannot wait for the object store.
-	NeedsFastCommits bool
+	// FastCommitsFor is how long the partition's commits should not wait for the object store.
+	FastCommitsFor time.Duration
 	// Refusal, unless it is None, is the error of a batch that has not passed schema validation. The replica still
 	// acknowledges a retry of a stored batch, and keeps later batches from overtaking one that will be retried.
 	Refusal kerror.Code
@@ -79,7 +79,7 @@ type Fetch struct {
 	ReadCommitted    bool
 	Follower         bool // the consumer may read from a follower (KIP-392)
 	Undelayed        bool // ignore delivery.delay.ms
-	NeedsNewEpoch    bool // the consumer leaves a dead preferred replica only when the leader epoch changes
+	NeedsNewLeader   bool // the consumer leaves a dead preferred replica only when the leader changes
 	// Nearest is the registration number of the node that the consumer prefers to read from, or 0.
 	Nearest wal.ReplicaID
 	// Watch, if set, also ends the wait when the replica's watermarks differ from these. The reply is sent before

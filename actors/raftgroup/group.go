@@ -221,7 +221,7 @@ func (g *Group) Propose(ctx actor.Context, data []byte) {
 	g.use()
 	g.proposed = append(g.proposed, data)
 	if g.routes != nil {
-		g.routes.earn(g.rest.usedAt, len(data))
+		g.routes.earn(g.rest.usedAt, len(data), g.c.Node.MinTransitRate)
 	}
 	g.kick()
 }

@@ -38,9 +38,9 @@ type Routes struct {
 	followers []routed // the voters in other racks
 	// needed is how many replicas must stay direct, including the leader.
 	needed int
-	fast   fastCommits
+	// fastUntil is when the mode all stops acting like one.
+	fastUntil time.Duration
 
-	minRate  int64
 	credit   int64
 	creditAt time.Duration
 
@@ -88,14 +88,14 @@ func (r *Routes) to(id wal.ReplicaID) message.Route {
 }
 
 // earn updates the credit for the time that has passed, and for appended bytes.
-func (r *Routes) earn(now time.Duration, bytes int) {
+func (r *Routes) earn(now time.Duration, bytes int, minRate int64) {
 	elapsed := min(now-r.creditAt, maxSeconds*time.Second)
-	r.credit = max(r.credit-r.minRate*int64(elapsed)/int64(time.Second), 0)
-	r.credit = min(r.credit+int64(bytes), maxSeconds*r.minRate)
+	r.credit = max(r.credit-minRate*int64(elapsed)/int64(time.Second), 0)
+	r.credit = min(r.credit+int64(bytes), maxSeconds*minRate)
 	r.creditAt = now
 }
 
-// set changes a follower's route. A fallback begins a pause, during which its cause stays; fastCommits has its own timing.
+// set changes a follower's route. A fallback begins a pause, during which its cause stays. RouteProducer ends at fastUntil instead.
 func (f *routed) set(route message.Route, now time.Duration) {
 	if f.route == message.RouteStore && route > message.RouteStore && route != message.RouteProducer {
 		if route == message.RouteStalled { // disks stall now and then, and an attempt costs little
@@ -108,6 +108,13 @@ func (f *routed) set(route message.Route, now time.Duration) {
 	f.route = route
 }
 
+// KeepCommitsFast has the mode all act like one, from the next tick until d has passed.
+func (g *Group) KeepCommitsFast(d time.Duration) {
+	if g.routes != nil {
+		g.routes.fastUntil = max(g.routes.fastUntil, g.c.Node.Env.Clock.Monotonic()+d)
+	}
+}
+
 // PlanRoutes chooses each follower's route. The owner calls it after each Tick, whose heartbeats then carry the routes.
 func (g *Group) PlanRoutes(in Routing) {
 	if in.Mode == config.StoreNone || !g.Leading() {
@@ -116,10 +123,10 @@ func (g *Group) PlanRoutes(in Routing) {
 	}
 	now, peers := g.c.Node.Env.Clock.Monotonic(), g.rn.Peers()
 	if g.routes == nil {
-		g.routes = &Routes{minRate: g.c.Node.MinTransitRate}
+		g.routes = &Routes{}
 	}
 	r := g.routes
-	r.earn(now, 0)
+	r.earn(now, 0, g.c.Node.MinTransitRate)
 	if now-r.endAt >= stallAfter {
 		r.horizon = r.end
 		r.end, r.endAt = g.rn.Last(), now
@@ -129,7 +136,7 @@ func (g *Group) PlanRoutes(in Routing) {
 	if in.Mode == config.StoreAll {
 		unselected = message.RouteProducer
 	}
-	if in.Mode == config.StoreOne || r.fast.active(now) {
+	if in.Mode == config.StoreOne || now < r.fastUntil {
 		r.needed = max(len(g.rn.Conf().GetVoters())/2+1, in.MinInSync)
 	}
 	// behind is also true for a learner, and for a voter that is disconnected.
@@ -147,14 +154,13 @@ func (g *Group) PlanRoutes(in Routing) {
 			f.set(unselected, now)
 		}
 	}
-	for i := range r.followers {
-		f := &r.followers[i]
+	for _, id := range selected {
+		f := r.find(id)
 		starting := f.route != message.RouteStore
 		switch {
-		case !slices.Contains(selected, f.id):
 		case behind(f.id):
 			f.set(message.RouteBehind, now)
-		case r.credit == 0 || (starting && r.credit < startSeconds*r.minRate):
+		case r.credit == 0 || (starting && r.credit < startSeconds*g.c.Node.MinTransitRate):
 			f.set(message.RouteQuiet, now)
 		case stalled:
 			f.set(message.RouteStalled, now)

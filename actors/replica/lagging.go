@@ -50,14 +50,14 @@ func (r *Replica) tickLagging(ctx actor.Context, v *view) {
 // franz-go retries a preferred replica that is down for 30 minutes, and librdkafka 2.0 for five, unless the leader changes.
 // So a leader that has sent such consumers to a follower hands over when that follower is gone.
 
-// A new epoch begins when the follower's node has been disconnected for strandedTicks. Partitions add up to staggerTicks,
+// The leader hands over when the follower's node has been disconnected for absentTicks. Partitions add up to staggerTicks,
 // so that their elections do not coincide.
-const strandedTicks, staggerTicks = 20, 10
+const absentTicks, staggerTicks = 20, 10
 
 // maxTransfers is low because writes wait during each attempt.
 const maxTransfers = 3
 
-// redirected is what a leader knows of the consumers with NeedsNewEpoch that it has sent to a follower in this term.
+// redirected is what a leader knows of the consumers with NeedsNewLeader that it has sent to a follower in this term.
 type redirected struct {
 	sent      bool  // it never expires: older versions of franz-go keep their preference for ever
 	transfers uint8 // attempts to hand over
@@ -73,20 +73,20 @@ func (s *inSync) expectRedirect(node wal.ReplicaID) {
 	}
 }
 
-// strands reports whether consumers may wait at a follower that is gone.
-func (r *Replica) strands(o seen) bool {
+// hasStuckConsumers reports whether consumers may wait at a follower that is gone.
+func (r *Replica) hasStuckConsumers(o seen) bool {
 	return o.redirected.sent && r.o.Node.Link(o.id) == nil && slices.Contains(r.log.conf().GetVoters(), uint64(o.id))
 }
 
-// tickStranded starts a new leader epoch for stranded consumers.
-func (r *Replica) tickStranded(ctx actor.Context) {
+// tickStuckConsumers transfers leadership for consumers that wait at a dead follower.
+func (r *Replica) tickStuckConsumers(ctx actor.Context) {
 	for i := range r.isr.others {
 		o := &r.isr.others[i]
-		if !r.strands(*o) {
+		if !r.hasStuckConsumers(*o) {
 			o.redirected.absent = 0
 			continue
 		}
-		if o.redirected.absent < strandedTicks+uint8(r.o.Group%staggerTicks) {
+		if o.redirected.absent < absentTicks+uint8(r.o.Group%staggerTicks) {
 			o.redirected.absent++
 		} else if r.g.Transfer(ctx, 0) {
 			o.redirected.absent = 0

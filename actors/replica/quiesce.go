@@ -16,7 +16,7 @@ const lateTick = 100 * time.Millisecond
 // Calm implements raftgroup.Machine. It is true if no reassignment is under way, and exactly the reachable
 // replicas are in sync, so that the in-sync set does not change while nothing happens.
 func (r *Replica) Calm() bool {
-	if r.o.Target != nil || !r.confirmed || slices.ContainsFunc(r.isr.others, r.strands) {
+	if r.o.Target != nil || !r.confirmed || slices.ContainsFunc(r.isr.others, r.hasStuckConsumers) {
 		return false
 	}
 	for _, p := range r.g.Node().Peers() {

@@ -327,14 +327,14 @@ func (r *Replica) started(ctx actor.Context) {
 }
 
 func (r *Replica) append(ctx actor.Context, m *message.AppendBatch) {
-	if r.cfg.StoreReplication == config.StoreAll {
-		r.keepProducerGoing(m)
+	if m.FastCommitsFor > 0 {
+		r.g.KeepCommitsFast(m.FastCommitsFor)
 	}
 	r.appends.append(ctx, r.view(), m)
 }
 
 func (r *Replica) fetch(ctx actor.Context, m *message.Fetch) {
-	if m.NeedsNewEpoch {
+	if m.NeedsNewLeader {
 		r.isr.expectRedirect(m.Nearest)
 	}
 	r.parked.fetch(ctx, reader{r.view()}, m)
@@ -358,7 +358,7 @@ func (r *Replica) tick(ctx actor.Context, m *message.Tick) {
 	r.tickRevival(ctx)
 	r.notify(ctx, m)
 	r.sweepInSync(ctx)
-	r.tickStranded(ctx)
+	r.tickStuckConsumers(ctx)
 	r.driveMembers(ctx)
 	v = r.view()
 	r.appends.command(ctx, v, r.retention.tick(v)...)

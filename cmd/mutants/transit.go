@@ -2,7 +2,7 @@ package main
 
 var transitTests = []string{"CHRONIK_COUNT=2 -count=1 -run TestStoreReplication ./actors/actortest"}
 
-// transitMutants lose no record, since Raft repairs them, but send appends again or leave objects behind.
+// transitMutants lose no record, since Raft repairs them, but send appends again, stall producers or leave objects behind.
 var transitMutants = []mutant{
 	{"TRANSIT", "an empty append is sent directly", "actors/peerlink/transit/sender.go",
 		"raftpb.MsgApp && len(earlier) > 0:", "raftpb.MsgApp && len(earlier) < 0:", transitTests},
@@ -16,6 +16,8 @@ var transitMutants = []mutant{
 	{"TRANSIT", "a probe goes through the store", "actors/raftgroup/route.go",
 		"after every heartbeat\n		return message.RouteBehind", "after every heartbeat\n		return message.RouteStore",
 		[]string{"-count=1 -run TestStoreReplicationProbesDirectly ./actors/actortest"}},
+	{"TRANSIT", "a backlog does not extend its trial", "actors/api/produce_backlog.go",
+		"p.until+min(earned, trialStep)", "p.until+min(earned, 0)", []string{"-count=1 -run TestModeAllDrainsABacklog ./actors/actortest"}},
 	{"TRANSIT", "objects are left to the sweep", "actors/peerlink/transit/packer.go",
 		"return objects.Delete(ctx, key)", "return objects.Admit(ctx, objectstore.OpDelete, key)", transitTests},
 }

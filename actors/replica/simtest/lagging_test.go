@@ -100,14 +100,14 @@ func TestReportOfAnotherTermSendsNoConsumerBack(t *testing.T) {
 	equal(t, "batches", len(b.pollFollower(f, 0).Wait().Batches), 1)
 }
 
-func TestNewEpochForConsumersOfADeadFollower(t *testing.T) {
-	for name, c := range map[string]struct{ needsEpoch, redirected, dies, crowded, longAgo, newEpoch bool }{
-		"among many replicas":       {needsEpoch: true, redirected: true, dies: true, crowded: true, newEpoch: true},
-		"sent long ago":             {needsEpoch: true, redirected: true, dies: true, longAgo: true, newEpoch: true},
-		"stranded":                  {needsEpoch: true, redirected: true, dies: true, newEpoch: true},
+func TestNewLeaderForConsumersOfADeadFollower(t *testing.T) {
+	for name, c := range map[string]struct{ needsLeader, redirected, dies, crowded, longAgo, newLeader bool }{
+		"among many replicas":       {needsLeader: true, redirected: true, dies: true, crowded: true, newLeader: true},
+		"sent long ago":             {needsLeader: true, redirected: true, dies: true, longAgo: true, newLeader: true},
+		"stuck":                     {needsLeader: true, redirected: true, dies: true, newLeader: true},
 		"they return by themselves": {redirected: true, dies: true},
-		"nobody was sent":           {needsEpoch: true, dies: true},
-		"the follower lives":        {needsEpoch: true, redirected: true},
+		"nobody was sent":           {needsLeader: true, dies: true},
+		"the follower lives":        {needsLeader: true, redirected: true},
 	} {
 		b := newBench(t, rig.Options{Nodes: 3, Broker: nearbyReads})
 		l, f := b.leader(), b.follower()
@@ -116,7 +116,7 @@ func TestNewEpochForConsumersOfADeadFollower(t *testing.T) {
 		if c.redirected {
 			m := fetchOf(0)
 			m.Nearest = f.Replica.Registration()
-			m.NeedsNewEpoch = c.needsEpoch
+			m.NeedsNewLeader = c.needsLeader
 			equal(t, name+": sent away", b.fetch(l, m).Wait().Elsewhere, true)
 		}
 		if c.longAgo {
@@ -130,8 +130,8 @@ func TestNewEpochForConsumersOfADeadFollower(t *testing.T) {
 		}
 		b.RunFor(4 * time.Second)
 		next := b.put(b.values("b")).LeaderEpoch
-		equal(t, name+": a new epoch", next > epoch, c.newEpoch)
-		equal(t, name+": a new leader", b.leader().ID != l.ID, c.newEpoch)
+		equal(t, name+": a new epoch", next > epoch, c.newLeader)
+		equal(t, name+": a new leader", b.leader().ID != l.ID, c.newLeader)
 		b.RunFor(time.Minute)
 		equal(t, name+": the epoch a minute later", b.put(b.values("c")).LeaderEpoch, next)
 	}

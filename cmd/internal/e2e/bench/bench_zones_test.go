@@ -37,7 +37,8 @@ func zonesRow() experiment {
 		method: "Three nodes in three racks get 10 MB/s in 16 KB batches on 12 partitions, in open loop. The store is " +
 			"rclone, in memory and at idle priority, delayed by 200 ms for a PUT and 80 ms otherwise. Crossings (the kernel's byte counts " +
 			"of the peer sockets), CPU and requests are measured for 8 s. Then a plain topic gets 300 batches of 1 KB " +
-			"a second for 12 s. Memory is the largest node's. Java's producers run at full speed beside the 10 MB/s."}
+			"a second for 12 s. Memory is the largest node's. Java's producers run at full speed beside the 10 MB/s, " +
+			"between two tests for a backlog."}
 	compared := func(turn benchTurn, figure string) benchLine { return turn.line(figure).against("none", none) }
 	crossings := func(turn benchTurn, goal float64) benchLine {
 		l := compared(turn, figureCrossings).atMost(goal)
@@ -236,6 +237,7 @@ func zonesJavaTurn() benchTurn {
 		}
 		e2e.JavaArgs(r.t, "kafka-producer-perf-test", nil) // the first call may take seconds
 		seconds := r.seconds(10)
+		avoidBacklogTrial(zonesWarmUp + time.Duration(javaWarmUp+seconds+2)*time.Second)
 		z.underLoad(javaWarmUp+seconds+1, func() {
 			for _, args := range arguments {
 				defer e2e.StartJava(r.t, "kafka-producer-perf-test", args...).Kill()
@@ -252,4 +254,12 @@ func zonesJavaTurn() benchTurn {
 		})
 		fmt.Printf("%s: bytes sent directly: %v\n", r.name, e2e.Series(r.t, "chronik_transit_direct_bytes_total", r.nodes...))
 	}}
+}
+
+// avoidBacklogTrial waits until the nodes will not test slow producers for a backlog within d; see api.backlogTrial.
+func avoidBacklogTrial(d time.Duration) {
+	const every = 45 * time.Second
+	if next := every - time.Duration(time.Now().UnixNano())%every; next < d {
+		<-time.After(next)
+	}
 }
