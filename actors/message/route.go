@@ -25,5 +25,5 @@ const (
 	RouteStoreSlow   // the follower did not confirm in time
 	RouteStoreFailed // a request failed
 
-	Routes // their number
+	NumRoutes
 )

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 )
@@ -109,6 +110,18 @@ const (
 	StoreNone StoreReplication = iota
 	StoreOne                   // those that a commit does not wait for
 	StoreAll
+)
+
+// The thresholds of replication through the object store. Nodes apply them, and `cluster traffic` estimates by them.
+const (
+	// A node uploads an object TransitInterval after its first append, or when the next one would exceed MaxTransitObject.
+	// That is below the size of a multipart upload, whose parts could outlive a crash.
+	TransitInterval  = 250 * time.Millisecond
+	MaxTransitObject = 4 << 20
+	// MinTransitObject is the minimum average size. At list prices, the requests for 310 KB cost as much as they save.
+	MinTransitObject = 512 << 10
+	// MinTransitRate is the minimum traffic of a partition, in bytes per second. A slower one should quiesce instead.
+	MinTransitRate = 16 << 10
 )
 
 var storeReplications = []string{StoreNone: "none", StoreOne: "one", StoreAll: "all"}

@@ -217,7 +217,7 @@ type flakyStore struct {
 func (s *flakyStore) Put(ctx context.Context, key string, _ int64, body io.Reader) error {
 	s.puts++
 	data, _ := io.ReadAll(body)
-	if bytes.Contains(data, plaintext) || len(data) > maxObject {
+	if bytes.Contains(data, plaintext) || len(data) > config.MaxTransitObject {
 		s.t.Fatalf("an object of %d bytes is too large, or not encrypted", len(data))
 	}
 	if s.tamper != nil {

@@ -14,15 +14,12 @@ import (
 	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
+	"chronik/protocol/config"
 )
 
 const (
-	// An object is uploaded gatherFor after its first append, or when the next one would exceed maxObject. That is below
-	// the size of a multipart upload, whose parts could outlive a crash.
-	gatherFor = 250 * time.Millisecond
-	maxObject = 4 << 20
 	// maxAppend limits the entries of one append.
-	maxAppend = maxObject - 64<<10
+	maxAppend = config.MaxTransitObject - 64<<10
 	// demandOver is the time over which a node measures whether it has enough traffic.
 	demandOver = time.Second
 	// creditObjects is for how many objects of the minimum size earlier large ones may pay.
@@ -113,7 +110,7 @@ func (p *Packer) noteDemand(bytes int64) {
 	if elapsed < demandOver {
 		return
 	}
-	if p.demand >= p.service.minObject*elapsed.Milliseconds()/gatherFor.Milliseconds() && !p.pause.Active(now) {
+	if p.demand >= p.service.minObject*elapsed.Milliseconds()/config.TransitInterval.Milliseconds() && !p.pause.Active(now) {
 		p.service.open.Store(true)
 		p.credit = creditObjects * p.service.minObject // producers need a moment to fill larger batches
 	}
@@ -122,13 +119,13 @@ func (p *Packer) noteDemand(bytes int64) {
 
 func (p *Packer) add(of *stream, number uint64, e encoded) {
 	// What the Senders leave of the share must fit two uploads.
-	limit := min(maxObject, max(p.service.node.Budget.Transit()/16, 2*p.service.minObject))
+	limit := min(config.MaxTransitObject, max(p.service.node.Budget.Transit()/16, 2*p.service.minObject))
 	if len(p.drafts) > 0 && p.size+e.size+tagSize > limit {
 		p.pack()
 	}
 	if len(p.drafts) == 0 {
 		p.began = p.service.now()
-		p.due = p.box.After(gatherFor, p.pack)
+		p.due = p.box.After(config.TransitInterval, p.pack)
 	}
 	i := slices.IndexFunc(p.drafts, func(d *draft) bool { return d.stream == of })
 	if i < 0 {
@@ -155,7 +152,7 @@ func (p *Packer) pack() {
 	var size int64
 	for _, d := range drafts {
 		d.Object, d.Offset = key, size
-		d.SpanMs = min(s.now()-p.began, gatherFor).Milliseconds()
+		d.SpanMs = min(s.now()-p.began, config.TransitInterval).Milliseconds()
 		size += d.Size
 	}
 	p.credit = min(p.credit+size-s.minObject, creditObjects*s.minObject)

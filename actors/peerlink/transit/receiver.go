@@ -13,6 +13,7 @@ import (
 	"chronik/actors/ask"
 	"chronik/actors/message"
 	"chronik/actors/objectstore"
+	"chronik/protocol/config"
 	"chronik/wal"
 )
 
@@ -76,7 +77,7 @@ func (r *Receiver) Offer(o *Offer) error {
 	if s == nil {
 		return nil
 	}
-	fits := s.Size > tagSize && s.Size <= 2*maxObject && s.SpanMs >= 0 && s.SpanMs <= gatherFor.Milliseconds()
+	fits := s.Size > tagSize && s.Size <= 2*config.MaxTransitObject && s.SpanMs >= 0 && s.SpanMs <= config.TransitInterval.Milliseconds()
 	if !fits || s.First < r.first || r.downloads[s.First] != nil || !strings.HasPrefix(s.Object, objectstore.TransitDir) {
 		return ErrInvalidOffer
 	}

@@ -22,23 +22,26 @@ const (
 	lastingReports, costlyPart = 4, 5
 )
 
-const checkStore = "check the store's permissions, space and latency"
+const (
+	checkStore = "check the store's permissions, space and latency"
+	useOne     = "set " + config.ObjectStoreReplication + "=one"
+)
 
 // causes describes the routes that are fallbacks.
-var causes = [message.Routes]struct{ label, problem, advice string }{
-	message.RouteQuiet: {"quiet_partition", "the partitions get under 16 KiB/s each, or producers slow down that far",
+var causes = [message.NumRoutes]struct{ label, problem, advice string }{
+	message.RouteQuiet: {"quiet_partition", "each partition gets under 16 KiB/s, at least while its producers wait for the store",
 		"use fewer partitions, or let producers send larger batches"},
 	message.RouteBehind:   {"follower_behind", "followers are not in sync", "check their disks and connections"},
 	message.RouteChanging: {"changing", "leaders or replicas are moving", "wait for the moves to end"},
 	message.RouteWindow:   {"window_full", "single partitions get over about 25 MB/s or 6,000 batches a second", "add partitions"},
 	message.RouteProducer: {"producer_waits", "producers would time out: they have a backlog of small batches, or are idempotent " +
-		"librdkafka with over 10 partitions on a node", "raise batch.size, use fewer partitions, or use the mode one"},
+		"librdkafka with over 10 partitions on a node", "raise Java's batch.size, give librdkafka fewer partitions, or " + useOne},
 	message.RouteStalled: {"slow_commit", "commits take over 100 ms, and so need every follower",
 		"check the nodes' disks and CPUs"},
 	message.RouteLarge: {"large_batch", "batches have about 4 MiB or more", "let producers send smaller batches"},
-	message.RouteSmall: {"little_traffic", "producers slow down to under 2 MiB/s of appends, for which the store does not pay",
-		"let producers send larger batches, or use the mode one"},
-	message.RouteCapacity: {"capacity", "they exceed a node's memory, or about 80 MB/s to one peer",
+	message.RouteSmall: {"little_traffic", "the node sends under 2 MiB/s while producers wait for the store, which then does not pay",
+		"let producers send larger batches, or " + useOne},
+	message.RouteCapacity: {"capacity", "the appends in transit do not fit into the node's memory, or exceed about 80 MB/s to one peer",
 		"add nodes, or " + budget.Remedy},
 	message.RouteStoreSlow:   {"store_slow", "the store is slow", checkStore},
 	message.RouteStoreFailed: {"store_failed", "requests to the store fail", checkStore},
@@ -47,7 +50,7 @@ var causes = [message.Routes]struct{ label, problem, advice string }{
 // counters are the metrics of a node. The arrays have a counter for each cause.
 type counters struct {
 	carried           *metrics.Counter
-	direct, fallbacks [message.Routes]*metrics.Counter
+	direct, fallbacks [message.NumRoutes]*metrics.Counter
 }
 
 func newCounters(node *actors.Node) counters {
@@ -71,7 +74,7 @@ func (c *counters) sentDirectly(route message.Route, bytes int64) {
 }
 
 // totals returns the bytes by route, without message.RouteDirect.
-func (c *counters) totals() (bytes [message.Routes]int64) {
+func (c *counters) totals() (bytes [message.NumRoutes]int64) {
 	for route, counter := range c.direct {
 		if counter != nil {
 			bytes[route] = int64(counter.Get())
@@ -84,8 +87,8 @@ func (c *counters) totals() (bytes [message.Routes]int64) {
 // reporter raises a condition while fallbacks cost money.
 type reporter struct {
 	service *Service
-	totals  [message.Routes]int64 // at the last report
-	costly  int                   // intervals in a row
+	totals  [message.NumRoutes]int64 // at the last report
+	costly  int                      // intervals in a row
 }
 
 // lacksRack reports whether a topic asks for the store, while this broker cannot tell which followers are in other racks.
@@ -106,7 +109,7 @@ func (r *reporter) lacksRack() bool {
 func (r *reporter) report() {
 	s := r.service
 	totals := s.counters.totals()
-	var recent [message.Routes]int64
+	var recent [message.NumRoutes]int64
 	var all int64
 	for route := range totals {
 		recent[route] = totals[route] - r.totals[route]
@@ -123,7 +126,7 @@ func (r *reporter) report() {
 			Problem: config.ObjectStoreReplication + " has no effect, because the node has no rack", Advice: "set broker.rack on every node"})
 		return
 	}
-	worthwhile := s.minObject * int64(reportEvery/gatherFor) // less would go directly in any case
+	worthwhile := s.minObject * int64(reportEvery/config.TransitInterval) // less would go directly in any case
 	if direct < worthwhile || direct < all/costlyPart {
 		r.costly = 0
 		conditions.Clear(health.ReplicationDirect, "")

@@ -86,7 +86,8 @@ func (s *Sender) Divert(all []*message.RaftMessage) []*message.RaftMessage {
 	parcel := &parcel{stream: s.stream, first: s.confirmed + uint64(len(s.queue)) + 1}
 	var recalled map[wal.GroupID]uint64
 	for _, m := range all {
-		route, earlier := s.routeOf(m), s.groups[m.Group]
+		payload := PayloadOf(m)
+		route, earlier := s.routeOf(m, payload), s.groups[m.Group]
 		switch {
 		case route != message.RouteStore:
 			if len(earlier) > 0 {
@@ -97,9 +98,9 @@ func (s *Sender) Divert(all []*message.RaftMessage) []*message.RaftMessage {
 				direct = append(direct, s.recall(m.Group, cmp.Or(route, message.RouteChanging))...)
 			}
 			if route == message.RouteSmall {
-				s.demand += PayloadOf(m)
+				s.demand += payload
 			}
-			s.service.counters.sentDirectly(route, PayloadOf(m))
+			s.service.counters.sentDirectly(route, payload)
 			direct = append(direct, m)
 		case len(m.Msg.Entries) > 0:
 			parcel.appends = append(parcel.appends, s.enqueue(m))
@@ -126,11 +127,11 @@ func PayloadOf(m *message.RaftMessage) (bytes int64) {
 }
 
 // routeOf returns the route that a message gets, given the one that its group has asked for.
-func (s *Sender) routeOf(m *message.RaftMessage) message.Route {
+func (s *Sender) routeOf(m *message.RaftMessage, payload int64) message.Route {
 	if m.Route != message.RouteStore || len(m.Msg.Entries) == 0 {
 		return m.Route
 	}
-	payload, now := PayloadOf(m), s.service.now()
+	now := s.service.now()
 	switch group := s.pausedGroups[m.Group]; {
 	case s.paused.Active(now):
 		return s.paused.cause

@@ -11,21 +11,14 @@ import (
 	"chronik/actors/ask"
 	"chronik/actors/env"
 	"chronik/actors/node/budget"
+	"chronik/protocol/config"
 )
 
 // Sizes are the thresholds below which the store does not pay. Zero is the default; simulations use small ones.
 type Sizes struct {
-	// Object is the minimum average size of objects. At list prices, the requests for 310 KB cost as much as they save.
-	Object int64
-	// PartitionRate is the minimum traffic of a partition, in bytes per second. A slower one should quiesce instead.
-	PartitionRate int64
+	Object        int64 // replaces config.MinTransitObject
+	PartitionRate int64 // replaces config.MinTransitRate
 }
-
-// The defaults of Sizes.
-const (
-	MinObject        = 512 << 10
-	MinPartitionRate = 16 << 10
-)
 
 // Service is what the Packer and the links of a node share. It is safe for concurrent use.
 type Service struct {
@@ -40,8 +33,8 @@ type Service struct {
 
 // Start spawns the Packer. A node without an object store needs it too, to report why nothing is saved.
 func Start(ctx actor.Context, node *actors.Node, sizes Sizes) *Service {
-	node.MinTransitRate = cmp.Or(sizes.PartitionRate, MinPartitionRate)
-	s := &Service{node: node, counters: newCounters(node), minObject: cmp.Or(sizes.Object, MinObject)}
+	node.MinTransitRate = cmp.Or(sizes.PartitionRate, config.MinTransitRate)
+	s := &Service{node: node, counters: newCounters(node), minObject: cmp.Or(sizes.Object, config.MinTransitObject)}
 	s.packer = ctx.Spawn(node.Runtime.Props(actors.KindTransit, func() actor.Actor { return newPacker(s) }))
 	return s
 }

@@ -206,7 +206,7 @@ func TestGroupWithLargeAppendsPauses(t *testing.T) {
 	f := newFixture(t, 1)
 	for range 10 {
 		f.run(10*step, f.steady(1024))
-		f.append(1, message.RouteStore, maxObject)
+		f.append(1, message.RouteStore, config.MaxTransitObject)
 	}
 	f.drain()
 	if n := f.fallbacks(message.RouteLarge); n != 1 {
@@ -229,9 +229,9 @@ func TestLargeAppendGoesDirectly(t *testing.T) {
 	f := newFixture(t, 1)
 	f.append(1, message.RouteStore, maxAppend)
 	f.append(2, message.RouteStore, maxAppend)
-	f.append(2, message.RouteStore, maxObject)
+	f.append(2, message.RouteStore, config.MaxTransitObject)
 	f.drain()
-	if f.directBytes != maxAppend+maxObject {
+	if f.directBytes != maxAppend+config.MaxTransitObject {
 		t.Errorf("%d bytes went directly", f.directBytes)
 	}
 }
@@ -258,7 +258,7 @@ func TestOverloadStaysInTheBudget(t *testing.T) {
 
 func TestSectionIsDeliveredInPieces(t *testing.T) {
 	f := newFixture(t, 1)
-	f.run(gatherFor, f.steady(16<<10))
+	f.run(config.TransitInterval, f.steady(16<<10))
 	f.drain()
 	if f.largestPiece > 2*deliveryPiece {
 		t.Errorf("%d bytes were delivered at once", f.largestPiece)

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"chronik/actors/node/traffic"
 	"chronik/protocol/config"
@@ -19,11 +20,9 @@ const (
 	// S3's list prices in dollars for one request. A Head costs as much as a Get.
 	putPrice, getPrice = 5e-6, 0.4e-6
 
-	// These follow replication through the object store. A partition stays direct outside these bytes per second.
-	minStoreRate, maxStoreRate = 16 << 10, 25e6
-	// A node stores an object every 250 ms or when it is full, and stays direct if its objects would be small.
-	objectsPerSecond     = 4
-	minObject, maxObject = 512 << 10, 4 << 20
+	// maxStoreRate is about the bytes per second of a partition that fill Raft's window. Beyond it, appends go directly.
+	maxStoreRate     = 25e6
+	objectsPerSecond = float64(time.Second / config.TransitInterval)
 
 	topicsPerSaving = 3
 )
@@ -145,13 +144,13 @@ func (b *bill) addNearby(t traffic.TopicReading, crossed, unknown float64, alrea
 func (s *savingSum) addMode(partitions []partitionRate, storeRate float64, peers int, marked func(partitionRate) int) {
 	more, total := map[string]float64{}, storeRate
 	for _, p := range partitions {
-		if p.perFollower >= minStoreRate && p.perFollower <= maxStoreRate {
+		if p.perFollower >= config.MinTransitRate && p.perFollower <= maxStoreRate {
 			rate := max(p.perFollower*float64(marked(p))-p.stored, 0)
 			more[p.topic] += rate
 			total += rate
 		}
 	}
-	if total < objectsPerSecond*minObject {
+	if total < objectsPerSecond*config.MinTransitObject {
 		return
 	}
 	for topic, rate := range more {
@@ -162,7 +161,7 @@ func (s *savingSum) addMode(partitions []partitionRate, storeRate float64, peers
 
 // requestDollars returns the monthly cost of a node's objects. Each takes a Put, a Head, and at most a Get for each peer.
 func requestDollars(rate float64, peers int) float64 {
-	objects := max(min(objectsPerSecond, rate/minObject), rate/maxObject)
+	objects := max(min(objectsPerSecond, rate/config.MinTransitObject), rate/config.MaxTransitObject)
 	return objects * monthSeconds * (putPrice + float64(peers+1)*getPrice)
 }
 

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"chronik/actors/node/traffic"
-	"chronik/actors/peerlink/transit"
 	"chronik/protocol/extension"
 )
 
@@ -148,11 +147,5 @@ func TestTrafficSaysWhatIsMissing(t *testing.T) {
 		if _, err := ParseTrafficPrice(price); err == nil {
 			t.Errorf("the price %q is accepted", price)
 		}
-	}
-}
-
-func TestTrafficKnowsTheThresholdsOfNodes(t *testing.T) {
-	if minObject != transit.MinObject || minStoreRate != transit.MinPartitionRate {
-		t.Error("the savings assume other thresholds than package transit has")
 	}
 }
