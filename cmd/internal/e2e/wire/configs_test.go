@@ -222,10 +222,8 @@ var brokerProofs = map[string]proof{
 		defer cl.Close()
 		three := "3"
 		e2e.CreateTopic(t, c.Addrs(), "strict", 1, 3, map[string]*string{"min.insync.replicas": &three})
-		c.AwaitInSync(t, "strict") // the client retries only once
-		if err := e2e.Put(t, cl, "strict", 1); err != nil {
-			t.Fatal(err)
-		}
+		// The client retries only once, and may ask a node that does not know the new leader yet.
+		e2e.Eventually(t, 30*time.Second, "a write to three replicas", func() error { return e2e.Put(t, cl, "strict", 1) })
 		c.Nodes[c.Leader(t, "strict", 0).ID%3].Kill()
 		if err := e2e.Put(t, cl, "strict", 1); err == nil { // the code: TestMinInsyncReplicas of actors/replica
 			t.Error("two replicas took what three should have")
