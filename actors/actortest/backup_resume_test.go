@@ -264,6 +264,34 @@ func TestBackupOutlastsACompaction(t *testing.T) {
 	}
 }
 
+// Saving progress must not take most of the requests of a short run.
+func TestShortBackupSavesProgressOnce(t *testing.T) {
+	suite.Require(t, suite.Integration)
+	b := newSlowBackup(t, 30)
+	b.Objects.PutTime = nil
+	records, ledgers := map[*Node]int{}, 0
+	b.Objects.Before = func(n *Node, _ string, op objectstore.Operation, key string) error {
+		switch {
+		case op != objectstore.OpPut:
+		case strings.Contains(key, "/progress-"):
+			records[n]++
+		case strings.HasPrefix(key, restorepoint.CheckedDir):
+			ledgers++
+		}
+		return nil
+	}
+	b.create()
+	for _, n := range b.Nodes {
+		if records[n] != 1 {
+			t.Errorf("node %d saved the progress of its upload %d times", n.ID, records[n])
+		}
+	}
+	task, _ := b.follow(b.call(message.BackupRequest{Op: message.BackupVerify}))
+	if task.Error != "" || ledgers != 1 {
+		t.Errorf("the verification saved its progress %d times; error %q", ledgers, task.Error)
+	}
+}
+
 // TestBackupVerificationResumes: the leader restarts after each third of the packs, and the last pack is corrupt.
 func TestBackupVerificationResumes(t *testing.T) {
 	suite.Require(t, suite.Integration)
@@ -273,6 +301,11 @@ func TestBackupVerificationResumes(t *testing.T) {
 	corrupt := b.blobs("pack")[packs-1]
 	FlipStoredBit(t, b.store, corrupt, 65)
 	reads := 0
+	var busyUntil time.Duration
+	b.Objects.ReadTime = func(string) time.Duration { // the downloads share a link that carries one pack a second
+		busyUntil = max(busyUntil, b.Now) + time.Second
+		return busyUntil - b.Now
+	}
 	b.Objects.Latency = 200 * time.Millisecond
 	b.Objects.Before = func(_ *Node, _ string, op objectstore.Operation, key string) error {
 		if op == objectstore.OpGet && strings.Contains(key, "/pack-") {

@@ -23,6 +23,8 @@ type ObjectStores struct {
 	Latency time.Duration
 	// PutTime, if set, returns how long the body of a Put takes.
 	PutTime func(key string) time.Duration
+	// ReadTime, if set, returns how long the body of a ReadAt takes.
+	ReadTime func(key string) time.Duration
 	// FaultRate is the share of requests that are slow, fail, stop halfway, lose their response, or take effect up
 	// to MaxLate after they have failed.
 	FaultRate float64
@@ -245,6 +247,8 @@ func (s *simulatedStore) ReadAt(ctx context.Context, key string, p []byte, offse
 	})
 	if err != nil {
 		clear(p[len(p)/2:])
+	} else if s.all.ReadTime != nil {
+		s.jobs.Sleep(ctx, s.all.ReadTime(key))
 	}
 	return err
 }

@@ -16,6 +16,7 @@ type packWrite struct {
 	members []member
 	key     string
 	size    int64
+	began   time.Duration
 	body    packReader
 	err     error // of the store
 }
@@ -83,6 +84,7 @@ func (u *upload) flush(ctx context.Context) error {
 
 // write uploads a pack. It may run concurrently with the job, so it modifies only w.
 func (u *upload) write(ctx context.Context, w *packWrite) {
+	w.began = u.now()
 	counted := 0 // a retry is no progress until it gets further
 	w.err = withRetries(ctx, u.objects, func() error {
 		read := 0
@@ -133,7 +135,7 @@ func (u *upload) written(ctx context.Context, w *packWrite) error {
 	}
 	u.packs[w.key] = pack{size: w.size, used: w.size}
 	u.uploaded.Add(w.size)
-	return u.saveProgress(ctx, w)
+	return u.noteProgress(ctx, w)
 }
 
 // packReader concatenates the bytes of its members. After an error, members[0] is the member that failed.

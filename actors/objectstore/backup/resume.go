@@ -22,6 +22,8 @@ const (
 	minPieceBytes = 2 * mergeBytes / mergePieces
 	// Progress is saved when 1/unsavedShare of the uploaded bytes is unsaved, so that a long upload has few records.
 	unsavedShare = 128
+	// Progress is not saved until it stands for minUnsavedTime of work, so that a quick upload has few records, too.
+	minUnsavedTime = time.Second
 	// keepSuspended is how long the packs of an interrupted point wait for a point that uses them.
 	keepSuspended = 14 * 24 * time.Hour
 )
@@ -34,6 +36,7 @@ type savedProgress struct {
 
 	unsaved      []restorepoint.SavedPiece
 	unsavedBytes int64
+	unsavedSince time.Duration // when the write of the first unsaved pack began
 	saving       objectstore.Group
 }
 
@@ -71,16 +74,28 @@ func (s *savedProgress) from(p *partition, offset int64) []remote.Object {
 	return pieces[i:]
 }
 
-// saveProgress notes the pieces of a stored pack, and starts to write a record if enough is unsaved.
-func (u *upload) saveProgress(ctx context.Context, w *packWrite) error {
+// noteProgress notes the pieces of a stored pack, and saves the progress if it is due.
+func (u *upload) noteProgress(ctx context.Context, w *packWrite) error {
 	s := &u.saved
 	if !s.enabled() {
 		return nil
+	}
+	if len(s.unsaved) == 0 {
+		s.unsavedSince = w.began
 	}
 	for _, m := range w.members {
 		s.unsaved = append(s.unsaved, restorepoint.SavedPiece{PartitionID: m.of.PartitionID, Piece: m.of.row.Pieces[m.index]})
 	}
 	s.unsavedBytes += w.size
+	if u.now()-s.unsavedSince < minUnsavedTime {
+		return nil
+	}
+	return u.saveProgress(ctx)
+}
+
+// saveProgress starts to write a record if enough bytes are unsaved.
+func (u *upload) saveProgress(ctx context.Context) error {
+	s := &u.saved
 	if s.unsavedBytes < max(u.packLimit/2, u.uploaded.Load()/unsavedShare) {
 		return nil
 	}

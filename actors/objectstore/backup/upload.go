@@ -48,6 +48,7 @@ type upload struct {
 	lean     bool
 	repack   restorepoint.RepackWindow
 	lastPart restorepoint.Blob // copy of worker.lastPart
+	now      func() time.Duration
 	pace     func(bytes, requests int) time.Duration
 	release  func(*partition) // called once a partition's segments are no longer needed
 
@@ -92,6 +93,9 @@ func (u *upload) records(ctx context.Context, base []restorepoint.Blob) error {
 	u.writing.Width, u.saved.saving.Width = parallelPacks, parallelPacks
 	for parts := u.arrange(); len(parts) > 0 && err == nil; parts = u.takeCompacted() {
 		err = u.pass(ctx, parts)
+	}
+	if err == nil { // the point may still fail
+		err = u.saveProgress(ctx)
 	}
 	return u.saved.saving.Wait(ctx, err)
 }

@@ -296,7 +296,7 @@ func (w *worker) releaseStored(s *workerAttempt, p *partition) {
 // upload flushes the logs up to the captured positions, uploads the records, releases the captures, and writes the part.
 func (w *worker) upload(s *workerAttempt, f *peerlink.BackupStepRequest) {
 	u := &upload{objects: w.objects, segments: w.segments, point: s.point, parts: slices.Clone(s.pinned),
-		image: w.node.View.Image(), lean: f.Lean,
+		image: w.node.View.Image(), lean: f.Lean, now: w.now,
 		partial: f.Partial, repack: f.Repack, lastPart: w.lastPart, saved: savedProgress{points: f.Resume},
 		pace:    func(bytes, requests int) time.Duration { return w.node.PaceIO(background.Backup, bytes, requests) },
 		release: func(p *partition) { w.box.Post(func() { w.releaseStored(s, p) }) }}

@@ -13,8 +13,11 @@ import (
 const (
 	// With Rotation.Spread, rereading a point's packs takes one round for each roundBytes, up to maxRounds.
 	roundBytes, maxRounds = 64 << 30, 30
-	// The ledger is saved ledgerSaves times during a verification, within these bounds on the bytes between saves.
+	// The ledger is saved up to ledgerSaves times during a verification, within these bounds on the bytes between saves.
 	ledgerSaves, minUnsaved, maxUnsaved = 32, 256 << 10, 16 << 30
+	// A verification waits for each save, so it makes at most one per timePerSave. This is an average, since packs
+	// that were read ahead are checked in bursts.
+	timePerSave = 2 * time.Second
 	// afterProblem is how many more bytes a scheduled verification reads before it reports a problem.
 	afterProblem = 256 << 20
 )
@@ -40,6 +43,8 @@ type Rotation struct {
 	ledger             ledger
 	packs              map[string]PackCheck // of the point
 	unsaved, saveEvery int64
+	began              time.Time
+	saves              int
 	sinceProblem       int64
 }
 
@@ -79,6 +84,7 @@ func (r *Rotation) arrange(x *verification, objects map[string]*storedObject) {
 		total += r.packs[key].Bytes
 	}
 	r.saveEvery = min(max(total/ledgerSaves, minUnsaved), maxUnsaved)
+	r.began = now
 	for _, u := range x.uses {
 		if objects[u.Name()].check(u) != nil {
 			rank[u.Name()] = broken
@@ -117,9 +123,12 @@ func (r *Rotation) advance(ctx context.Context, x *verification, i int) (stop bo
 	futile := !r.Reported || !u.inPack()
 	stop = r.Interval > 0 && r.sinceProblem > afterProblem && futile
 	packsDone := last || stop || !u.inPack()
-	if r.unsaved >= r.saveEvery || (packsDone && r.unsaved > 0) {
+	allowed := int(r.Now().Sub(r.began).Abs() / timePerSave) // the clock may be set back
+	due := r.unsaved >= r.saveEvery && r.saves < allowed
+	if due || (packsDone && r.unsaved > 0) {
 		r.unsaved = 0
 		r.SaveError = r.ledger.save(ctx)
+		r.saves++
 	}
 	return stop
 }

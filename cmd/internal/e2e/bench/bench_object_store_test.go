@@ -203,7 +203,7 @@ func backupRateRow() experiment {
 	return experiment{name: "backup-rate", turns: []benchTurn{turn},
 		method: "50 ms are added to each request. The whole of `backup create`, `verify` and `restore-topic` is timed, " +
 			"for 0.5 GB in 16 partitions of an idle node. The store alone gets 16 parallel uploads of 8 MiB or reads of 4 MiB. " +
-			"Its multipart uploads have 64 MiB, like the objects of a backup.",
+			"Its multipart uploads have 64 MiB, like the objects of a large backup.",
 		lines: []benchLine{turn.againstStore("Backup", "upload"), multipart, turn.againstStore("Verify", "download"),
 			turn.againstStore("Restore", "download"), turn.againstStore("Restore with --quick", "download")}}
 }
