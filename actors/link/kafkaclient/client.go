@@ -79,8 +79,11 @@ type Client struct {
 	coordinators map[string]int32
 	versions     versions // of the latest connection
 	sessions     uint64
-	staleChecks  int // calls of LeaveStaleBrokers, for its round robin
-	mostBrokers  int // the highest broker count that LeaveStaleBrokers has seen
+	staleChecks  int             // calls of LeaveStaleBrokers, for its round robin
+	mostBrokers  int             // the highest broker count that LeaveStaleBrokers has seen
+	examining    map[string]bool // addresses with an examination in progress
+	examinations int             // started so far; each has its own lane
+	abandoned    map[string]bool // addresses that were found down, until a session there is ready
 	refreshing   bool
 	closed       bool
 }
@@ -95,7 +98,8 @@ func newClient(post func(*Event), e *env.Env, o Options) *Client {
 	o.MaxResponse = cmp.Or(o.MaxResponse, defaultMaxResponse)
 	return &Client{env: e, options: o, invalid: Validate(o.Source), post: post, rand: e.NewRand(),
 		formatter: kmsg.NewRequestFormatter(kmsg.FormatterClientID(cmp.Or(o.ClientID, "chronik-link"))),
-		brokers:   map[int32]string{}, coordinators: map[string]int32{}}
+		brokers:   map[int32]string{}, coordinators: map[string]int32{},
+		examining: map[string]bool{}, abandoned: map[string]bool{}}
 }
 
 // Close closes all connections. No callback runs afterwards.

@@ -22,6 +22,8 @@ type conn struct {
 	client *Client
 	to     Target
 	lane   int
+	// pinged is set for a ping, whose session ends with its first response or error.
+	pinged func()
 
 	waiting    []*call
 	session    *session
@@ -66,7 +68,7 @@ func (c *conn) connect() {
 			return
 		}
 		first := c.turn % len(addrs)
-		c.untried, c.failure = slices.Concat(addrs[first:], addrs[:first]), nil
+		c.untried, c.failure = c.client.abandonedLast(slices.Concat(addrs[first:], addrs[:first])), nil
 		c.dialNext()
 	})
 }
@@ -80,6 +82,7 @@ func (c *conn) dialNext() {
 
 func (c *conn) established() {
 	c.session.ready = true
+	delete(c.client.abandoned, c.session.addr)
 	c.untried = nil
 	c.failure = nil
 	c.flush()
@@ -104,6 +107,10 @@ func (c *conn) flush() {
 
 // sessionFailed closes the session. While still connecting, it tries the next address; otherwise it fails all requests.
 func (c *conn) sessionFailed(err error) {
+	if c.pinged != nil {
+		c.pinged()
+		return
+	}
 	written := c.endSession()
 	c.turn++
 	if c.failure == nil || (errors.Is(c.failure, ErrUnreachable) && !errors.Is(err, ErrUnreachable)) {
@@ -113,7 +120,7 @@ func (c *conn) sessionFailed(err error) {
 	case len(c.untried) > 0:
 		c.dialNext()
 	case len(written)+len(c.waiting) > 0:
-		if c.to != Any {
+		if c.to.kind == toBroker {
 			c.client.refresh() // the broker may have moved
 		}
 		c.failAll(written, c.failure)

@@ -31,6 +31,10 @@ func handshake(s *session) {
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "chronik", version.Number
 	step(s, req, apiVersionsVersion, func(resp *kmsg.ApiVersionsResponse) {
+		if s.conn.pinged != nil {
+			s.conn.pinged()
+			return
+		}
 		if resp.ErrorCode != 0 {
 			s.fail(ErrUnsupported, "%w; the source must be Chronik, or Kafka 2.8 or later", kerror.Code(resp.ErrorCode))
 			return

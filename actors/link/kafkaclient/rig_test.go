@@ -30,6 +30,7 @@ type rig struct {
 	ids     map[string]string  // cluster ids of the addresses that listen
 	host    string             // of broker 1
 	brokers map[string][]int32 // if set, those that each address lists; broker N is at "bN:1"
+	frozen  string             // an address that accepts connections, and never responds
 	dials   int
 	sockets []*fakeSocket
 	seen    []kmsg.Request
@@ -151,7 +152,7 @@ func (s *fakeSocket) Send(parts [][]byte, _ func()) {
 		}
 	}
 	s.pending++
-	if r.answer(resp) {
+	if s.addr != r.frozen && r.answer(resp) {
 		frame := env.Frame{Payload: slices.Concat(protocol.EncodeResponse(h.CorrelationID, resp)...)}
 		r.After(roundTrip, func() { s.handler.Frame(frame) })
 	}

@@ -24,6 +24,7 @@ const (
 	toAny targetKind = iota
 	toBroker
 	toCoordinator
+	toAddress
 )
 
 // Target says which broker gets a request.
@@ -31,6 +32,7 @@ type Target struct {
 	kind   targetKind
 	broker int32
 	group  string
+	addr   string
 }
 
 // Any is the first broker that can be reached.
@@ -41,6 +43,9 @@ func Broker(id int32) Target { return Target{kind: toBroker, broker: id} }
 
 // Coordinator is a group's coordinator. Requests to it keep their order only once it is known.
 func Coordinator(group string) Target { return Target{kind: toCoordinator, group: group} }
+
+// address is whichever broker listens at addr.
+func address(addr string) Target { return Target{kind: toAddress, addr: addr} }
 
 // Brokers returns the sorted ids of the brokers in the latest metadata.
 func (c *Client) Brokers() []int32 { return slices.Sorted(maps.Keys(c.brokers)) }
@@ -71,8 +76,23 @@ func (c *Client) learnBrokers(m *kmsg.MetadataResponse) {
 		clear(c.brokers)
 	}
 	for _, b := range m.Brokers {
-		c.brokers[b.NodeID] = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+		c.brokers[b.NodeID] = addressOf(b)
 	}
+}
+
+func addressOf(b kmsg.MetadataResponseBroker) string {
+	return net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+}
+
+// addresses returns the bootstrap servers, followed by the other brokers.
+func (c *Client) addresses() []string {
+	addrs := slices.Clone(c.options.Source.Servers)
+	for _, id := range c.Brokers() {
+		if !slices.Contains(c.options.Source.Servers, c.brokers[id]) {
+			addrs = append(addrs, c.brokers[id])
+		}
+	}
+	return addrs
 }
 
 func (c *Client) listBrokers(done func(error)) {
@@ -92,13 +112,11 @@ func (c *Client) refresh() {
 // resolve finds the addresses to try. It may call done before it returns.
 func (c *Client) resolve(to Target, done func([]string, error)) {
 	if to == Any {
-		addrs := slices.Clone(c.options.Source.Servers)
-		for _, id := range c.Brokers() {
-			if !slices.Contains(c.options.Source.Servers, c.brokers[id]) {
-				addrs = append(addrs, c.brokers[id])
-			}
-		}
-		done(addrs, nil)
+		done(c.addresses(), nil)
+		return
+	}
+	if to.kind == toAddress {
+		done([]string{to.addr}, nil)
 		return
 	}
 	if addr, ok := c.brokers[to.broker]; ok {

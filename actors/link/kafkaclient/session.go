@@ -40,6 +40,8 @@ type session struct {
 	deadline   time.Duration // of inflight[0]
 	mutedUntil time.Duration // a broker that throttles reads no request until then
 	received   uint64        // socket.Received() when deadline was set
+	heardAt    time.Duration // when the present silence began
+	heard      uint64        // socket.Received() at heardAt
 	timerAt    time.Duration
 	stopTimer  func()
 }
@@ -82,8 +84,12 @@ func (s *session) dialed(socket env.Socket, err error) {
 		}
 		secure.UseTLS(env.TLS{Config: config, Client: true, Timeout: handshakeTimeout})
 	}
+	memory := s.client.options.Memory
+	if s.conn.pinged != nil { // waiting for memory would look like the broker's silence
+		memory = nil
+	}
 	socket.Start(env.SocketLimits{MaxFrame: s.client.options.MaxResponse, MaxInflight: 2,
-		Memory: s.client.options.Memory, Overlaps: func([]byte) bool { return true }}, s)
+		Memory: memory, Overlaps: func([]byte) bool { return true }}, s)
 	handshake(s)
 }
 
@@ -144,8 +150,10 @@ func (s *session) timeout() time.Duration { return cmp.Or(s.inflight[0].Timeout,
 // resetDeadline restarts the timeout of the oldest in-flight request. It reuses a timer that fires early enough, so most
 // requests need no new one.
 func (s *session) resetDeadline() {
-	s.deadline = max(s.client.env.Clock.Monotonic(), s.mutedUntil) + s.timeout()
+	s.heardAt = max(s.client.env.Clock.Monotonic(), s.mutedUntil)
+	s.deadline = s.heardAt + s.timeout()
 	s.received = s.socket.Received()
+	s.heard = s.received
 	if s.stopTimer == nil || s.deadline < s.timerAt {
 		s.setTimer()
 	}
@@ -155,13 +163,15 @@ func (s *session) setTimer() {
 	if s.stopTimer != nil {
 		s.stopTimer()
 	}
-	s.timerAt = s.deadline
-	s.stopTimer = s.client.After(s.deadline-s.client.env.Clock.Monotonic(), func() {
+	now := s.client.env.Clock.Monotonic()
+	s.timerAt = min(s.deadline, now+suspectAfter)
+	s.stopTimer = s.client.After(s.timerAt-now, func() {
 		s.stopTimer = nil
 		switch {
 		case len(s.inflight) == 0:
 		case s.client.env.Clock.Monotonic() < s.deadline:
 			s.setTimer()
+			s.watch()
 		case s.ready && s.socket.Received() > s.received: // a large response on a slow network
 			s.resetDeadline()
 		default:

@@ -1,0 +1,121 @@
+package kafkaclient
+
+import (
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// suspectAfter is how long a session may wait without receiving a byte before its broker is pinged.
+	suspectAfter = time.Second
+	pingTimeout  = 2 * time.Second
+	maxWitnesses = 3
+)
+
+// examination finds out whether the broker of a silent session has stopped without closing its connections. That is so only
+// if it ignores a ping on a new connection, and another broker no longer lists it. A slow request, a throttled client or an
+// overloaded broker therefore keeps its connection.
+type examination struct {
+	suspect *session
+	heardAt time.Duration // of suspect, when the examination began
+	lane    int           // of its connections
+}
+
+// watch runs about once in suspectAfter while a request is in flight.
+func (s *session) watch() {
+	c, now := s.client, s.client.env.Clock.Monotonic()
+	if received := s.socket.Received(); received != s.heard {
+		s.heard, s.heardAt = received, now
+	}
+	if now < s.heardAt+suspectAfter || s.conn.to.kind == toAddress || c.examining[s.addr] {
+		return
+	}
+	c.examining[s.addr] = true
+	c.examinations++
+	e := &examination{suspect: s, heardAt: s.heardAt, lane: c.examinations}
+	e.ping()
+}
+
+// stillSilent reports whether the suspect has waited throughout the examination.
+func (e *examination) stillSilent() bool {
+	s := e.suspect
+	return !s.closed && len(s.inflight) > 0 && s.heardAt == e.heardAt && s.socket.Received() == s.heard
+}
+
+// ping goes on to the witnesses unless the broker responds to ApiVersions, which needs no login, or refuses the connection.
+func (e *examination) ping() {
+	c, addr := e.suspect.client, e.suspect.addr
+	to, responded := address(addr), false
+	ping := &conn{client: c, to: to, lane: e.lane, untried: []string{addr}, pinged: func() {
+		responded = true
+		c.Disconnect(to, e.lane)
+	}}
+	c.conns = append(c.conns, ping)
+	ping.dialNext()
+	c.After(pingTimeout, func() { // also after a response, which limits the rate of pings
+		c.Disconnect(to, e.lane)
+		if responded || !e.stillSilent() {
+			delete(c.examining, addr)
+			return
+		}
+		e.askWitnesses()
+	})
+}
+
+// askWitnesses asks a few other brokers for their metadata. The first response decides.
+func (e *examination) askWitnesses() {
+	c, addr := e.suspect.client, e.suspect.addr
+	witnesses := slices.DeleteFunc(c.addresses(), func(a string) bool { return a == addr })
+	c.rand.Shuffle(len(witnesses), func(i, j int) { witnesses[i], witnesses[j] = witnesses[j], witnesses[i] })
+	witnesses = witnesses[:min(len(witnesses), maxWitnesses)]
+	left := len(witnesses)
+	if left == 0 {
+		delete(c.examining, addr)
+	}
+	for _, witness := range witnesses {
+		req := Request{To: address(witness), Lane: e.lane, Body: metadataRequest([]string{})}
+		Exchange(c, req, func(m *kmsg.MetadataResponse, err error) {
+			left--
+			answered := err == nil && len(m.Brokers) > 0
+			if !answered && left > 0 {
+				return
+			}
+			for _, w := range witnesses {
+				c.Disconnect(address(w), e.lane)
+			}
+			delete(c.examining, addr)
+			if answered && e.stillSilent() && !lists(m, addr) {
+				c.abandon(addr)
+			}
+		})
+	}
+}
+
+func lists(m *kmsg.MetadataResponse, addr string) bool {
+	return slices.ContainsFunc(m.Brokers, func(b kmsg.MetadataResponseBroker) bool { return addressOf(b) == addr })
+}
+
+// abandon fails all sessions at an address, and makes connections to Any try it last.
+func (c *Client) abandon(addr string) {
+	c.abandoned[addr] = true
+	for _, conn := range slices.Clone(c.conns) {
+		if s := conn.session; s != nil && s.addr == addr {
+			s.fail(ErrTimeout, "the broker does not respond, and another one lists it as down")
+		}
+	}
+}
+
+// abandonedLast moves the abandoned addresses to the end.
+func (c *Client) abandonedLast(addrs []string) []string {
+	var good, bad []string
+	for _, addr := range addrs {
+		if c.abandoned[addr] {
+			bad = append(bad, addr)
+		} else {
+			good = append(good, addr)
+		}
+	}
+	return append(good, bad...)
+}
