@@ -28,6 +28,7 @@
 //	seeds.go        which cluster the bootstrap servers and advertised addresses lead to
 //	contact.go      choosing nodes that have contact with the metadata quorum, and finding those that are cut off
 //	routes.go       the bootstrap servers in use, and the advertised addresses that have failed
+//	silence.go      ending the connections to a node that has stopped without closing them
 //	cluster.go      View: nodes, replicas and the metadata quorum
 //	traffic.go      the traffic between racks; traffic_bill.go prices it, without I/O
 //	reassign.go     reassignments and elections

@@ -64,7 +64,15 @@ func (e *IncompleteError) Error() string {
 func (e *IncompleteError) Unwrap() error { return e.Err }
 
 // askNodes calls ask for every running node, and joins the results. The error may be an *IncompleteError.
-func askNodes[T any](ctx context.Context, c *Client, ask func(node int32) ([]T, error)) ([]T, error) {
+func askNodes[T any](ctx context.Context, c *Client, ask func(node int32) ([]T, error)) (results []T, err error) {
+	err = c.repeatAfterLoss(ctx, func() (err error) {
+		results, err = askNodesOnce(ctx, c, ask)
+		return err
+	})
+	return results, err
+}
+
+func askNodesOnce[T any](ctx context.Context, c *Client, ask func(node int32) ([]T, error)) ([]T, error) {
 	nodes, err := c.adm.ListBrokers(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("cannot fetch metadata: %w", err)
@@ -193,7 +201,7 @@ func (svc *GroupService) members(ctx context.Context, g Group) (out []Member, er
 	if describe == nil {
 		return nil, fmt.Errorf("group %q has the unknown type %q", g.Name, g.Type)
 	}
-	err = retry(ctx, func() (err error) {
+	err = svc.client.retryRead(ctx, func() (err error) {
 		out, err = describe(ctx, g.Name)
 		return err
 	})

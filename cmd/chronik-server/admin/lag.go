@@ -51,7 +51,7 @@ type committed struct{ offset, lag, waiting int64 }
 
 func (svc *OffsetService) committed(ctx context.Context, g Group) (map[TopicPartition]committed, error) {
 	out := map[TopicPartition]committed{}
-	err := retry(ctx, func() error {
+	err := svc.client.retryRead(ctx, func() error {
 		if g.Type == "share" {
 			groups, err := svc.shareOffsets(ctx, g.Name)
 			out = groups[g.Name]

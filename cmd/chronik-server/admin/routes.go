@@ -21,6 +21,7 @@ type routes struct {
 	mu     sync.Mutex
 	seeds  []string
 	failed map[int32]failedAddress // by node; an entry lasts until a connection succeeds
+	watch  *silenceWatch           // nil unless the client is from Open
 }
 
 type failedAddress struct {
@@ -28,13 +29,14 @@ type failedAddress struct {
 	cause   error
 }
 
-// Open returns a Client that supports ExplainAddresses, and its Kafka client, which the caller closes.
+// Open returns a Client that supports ExplainAddresses and leaves silent nodes, and its Kafka client, which the caller closes.
 func Open(opts ...kgo.Opt) (*Client, *kgo.Client, error) {
 	r := &routes{failed: map[int32]failedAddress{}}
-	kafka, err := kgo.NewClient(append(slices.Clip(opts), kgo.WithHooks(r))...)
+	kafka, watch, err := openWatched(append(slices.Clip(opts), kgo.WithHooks(r)))
 	if err != nil {
 		return nil, nil, err
 	}
+	r.watch = watch
 	return wrap(kafka, r), kafka, nil
 }
 

@@ -38,6 +38,7 @@ func (c *Client) SeedClusters(ctx context.Context) (ids []string, errs []error) 
 			m, err := identify(ctx, seeds[i])
 			if err == nil {
 				ids[i] = deref(m.ClusterID)
+				c.routes.watch.learn(m)
 				context.AfterFunc(grace, cancel)
 			}
 			failure, ok := errors.AsType[net.Error](err)
@@ -60,11 +61,15 @@ func nodesKnownTo(ctx context.Context, node kmsg.Requestor) (map[int32]string, e
 	if err != nil {
 		return nil, err
 	}
+	return addressesIn(m), nil
+}
+
+func addressesIn(m *kmsg.MetadataResponse) map[int32]string {
 	addrs := map[int32]string{}
 	for _, b := range m.Brokers {
 		addrs[b.NodeID] = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
 	}
-	return addrs, nil
+	return addrs
 }
 
 // UseSeeds replaces the bootstrap servers, also for later producers and consumers.

@@ -85,7 +85,7 @@ func (svc *TransactionService) list(ctx context.Context, producers []int64, stat
 // Describe returns the state of one transactional id.
 func (svc *TransactionService) Describe(ctx context.Context, id string) (Transaction, error) {
 	var described kadm.DescribedTransactions
-	err := retry(ctx, func() (err error) { // a new cluster has no coordinator yet
+	err := svc.client.retryRead(ctx, func() (err error) { // a new cluster has no coordinator yet
 		described, err = svc.client.adm.DescribeTransactions(ctx, id)
 		if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok {
 			return shards.Errs[0].Err
