@@ -247,7 +247,7 @@ func (d *diagnosis) restarting() *Finding {
 	p := stuck[0]
 	return found(Restarting, "consumers have started %d times in %s without passing offset %d of %s", p.Joins,
 		roughly(p.Stalled), p.position(), names(stuck)).
-		advise("read their logs; a record from that offset on may crash them: %s", showRecord(p))
+		advise("read their logs; a record from that offset on may crash them, or take longer than max.poll.interval.ms: %s", showRecord(p))
 }
 
 func (d *diagnosis) noMembers() *Finding {

@@ -45,6 +45,10 @@ func TestDiagnose(t *testing.T) {
 		"behind the log start": {func(_ *Facts, p *Partition) { p.Offset, p.Stalled = 10, 100*time.Hour }, "stayed at offset 10 for 4 days"},
 		"may have skipped": {func(f *Facts, p *Partition) { p.Unread, p.Overtaken, f.Expired = 0, true, map[string]int64{"t": 3} },
 			"group reset g --topic t:0 --to-start"},
+		"rates leave out a partition without an offset": {func(f *Facts, p *Partition) {
+			f.Consumed["t"], p.Produced = 1, 2
+			f.Partitions = append(f.Partitions, Partition{Topic: "t", Index: 1, Offset: -1, End: 10, Unread: 10, Produced: 4})
+		}, "reads 1 records/s of t-0, and producers write 2"},
 		"a slow topic beside a busy one": {func(f *Facts, p *Partition) {
 			f.Consumed["t"], p.Produced = 1, 2
 			f.Consumed["busy"], f.KeepsUp = 10_000, []string{"busy"}

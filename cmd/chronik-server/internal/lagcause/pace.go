@@ -80,7 +80,11 @@ func (d *diagnosis) pace() *Finding {
 	if f == nil {
 		return nil
 	}
-	rates := fmt.Sprintf("reads %s records/s of %s, and producers write %s", rate(f.consumed), f.topic, rate(f.produced))
+	measured := f.topic
+	if len(f.partitions) < len(d.all(func(p *Partition) bool { return p.Topic == f.topic })) { // the others have no offset
+		measured = names(f.partitions)
+	}
+	rates := fmt.Sprintf("reads %s records/s of %s, and producers write %s", rate(f.consumed), measured, rate(f.produced))
 	part := d.fallingBehind(f)
 	switch {
 	case keepsUp && slices.ContainsFunc(d.behind, func(p *Partition) bool { return p.Offset < 0 }):
