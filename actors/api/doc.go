@@ -45,6 +45,8 @@
 //	registry.go    which APIs and versions are served
 //	address.go     the addresses of nodes that clients are told
 //	produce_problems.go  the refused and expired batches that `topic describe` shows
+//	produce_backlog.go  which producers cannot wait for the object store; produce_librdkafka.go adds one kind
+//	fetch_rack.go  which consumers are sent to a replica in their rack
 //	fetch_wait.go  how a fetch waits for data, and why a response may be empty
 //	fetch_position.go  who may tell a consumer that its position does not exist
 //	fetch_cold.go  what a fetch reads from segments; fetch_lag.go decides whether that is paced

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"chronik/protocol/batch"
+	"chronik/protocol/config"
 	"chronik/wal"
 )
 
@@ -17,35 +18,40 @@ const (
 	// The rate is measured over backlogWindow. A gap of more than backlogGap shows that the producer has no backlog.
 	backlogWindow, backlogGap = 3 * time.Second, 2 * time.Second
 
-	// trialEvery allows two trials within Java's delivery timeout of 120 s. A trial begins at a multiple of it on the wall
-	// clock, so that the producers of a partition share its cost, and a producer speeds up on all nodes at once.
-	trialEvery = 45 * time.Second
 	// trialStep is how long a trial lasts at least, and the most that one batch adds.
 	trialStep = 400 * time.Millisecond
-	// A trial is extended by at most maxTrialCredit ahead. After maxTrial, the rate is measured again.
-	maxTrialCredit, maxTrial = time.Minute, 5 * time.Minute
+	// A trial ends at most maxTrialCredit after its last batch.
+	maxTrialCredit = time.Minute
+	// It also ends after firstTrialLimit, since the previous rate may have been low for other reasons. The limit doubles with
+	// each trial in a row that finds a backlog, up to maxDoublings times.
+	firstTrialLimit, maxDoublings = 15 * time.Second, 4
 
-	// A connection below minBacklogRate is not held back: one request in flight carries four times that.
-	minBacklogRate = 8 << 10
+	// Below minBacklogRate, a connection gets no trial.
+	minBacklogRate = 1 << 10
 	// At these rates to a partition, Java's buffer of 32 MiB drains in about half of the delivery timeout, and of the
 	// transaction timeout of Kafka Streams, which is 10 s.
 	safeRate, safeTransactionalRate = 512 << 10, 8 << 20
-	// Such a transaction cannot wait for the next regular trial. It gets one when its rate rises by half, to minSurgeRate or more.
-	minSurgeRate = 64 << 10
+	// A transaction may time out before the next regular trial, so it gets one between these ages.
+	slowTransactionFrom, slowTransactionUntil = 3 * time.Second, 7 * time.Second
+
+	// peakDecay halves an old peak in 40 s.
+	peakDecay = 0.95
 )
 
-// backlogTrial is a connection's state. Rates are in bytes per second.
+// backlogTrial is a connection's state. Regular trials begin at multiples of config.BacklogTrialInterval on the wall clock, so
+// that the producers of a partition share their cost, and a producer speeds up on all nodes at once.
 type backlogTrial struct {
 	last   time.Duration // monotonic time of the last batch
-	period int64         // of trialEvery, at the last batch
+	period int64         // of the interval, at the last batch
 	window produceWindow
 
-	rate    float64 // in the last window, or 0 if it was too low or too high for a trial
-	average float64 // of recent windows
+	slow bool // the last window's rate allows a trial
+	// peak is the highest rate of recent slow windows, in bytes per second. A single window could be a lull.
+	peak float64
 
 	began, until time.Duration // of the trial; until is 0 without one
-	// hadBacklog is set if the last trial outlasted a window. The next one then follows the first slow window.
-	hadBacklog bool
+	// backlogs counts the last trials in a row that outlasted a window. After such a trial, the next follows the first slow window.
+	backlogs int
 }
 
 type produceWindow struct {
@@ -60,66 +66,59 @@ type producedBatch struct {
 	size          int
 	first         bool // of its request
 	transactional bool
+	// transactionAge is that of the partition's oldest open transaction, if the batch is transactional.
+	transactionAge time.Duration
 }
 
 // observe returns for how long the batch's partition should commit fast.
-func (p *backlogTrial) observe(b producedBatch) time.Duration {
-	period := b.wall.UnixNano() / int64(trialEvery)
-	due, gap := period != p.period, b.at-p.last > backlogGap
-	p.period, p.last = period, b.at
-	if b.at < p.until {
-		earned := time.Duration(float64(b.size) / (2 * p.rate) * float64(time.Second))
-		p.until = min(p.until+min(earned, trialStep), b.at+maxTrialCredit, p.began+maxTrial)
-		return p.until - b.at
+func (t *backlogTrial) observe(b producedBatch) time.Duration {
+	period := b.wall.UnixNano() / int64(config.BacklogTrialInterval)
+	regular, gap := period != t.period, b.at-t.last > backlogGap
+	t.period, t.last = period, b.at
+	if b.at < t.until {
+		earned := time.Duration(float64(b.size) / (2 * t.peak) * float64(time.Second))
+		t.until = min(t.until+min(earned, trialStep), b.at+maxTrialCredit, t.began+firstTrialLimit<<t.backlogs)
+		return t.until - b.at
 	}
-	if p.until > 0 || gap {
-		p.restart(b.at, gap)
+	if t.until-t.began > backlogWindow {
+		t.backlogs = min(t.backlogs+1, maxDoublings)
+	} else if t.until > 0 {
+		t.backlogs = 0
 	}
-	if b.first && b.at-p.window.from >= backlogWindow {
-		urgent := p.closeWindow(b)
-		due = due || urgent
+	if t.until > 0 || gap {
+		t.until, t.slow, t.window = 0, false, produceWindow{from: b.at}
 	}
-	if due && p.rate > 0 {
-		p.began, p.until = b.at, b.at+trialStep
+	if b.first && b.at-t.window.from >= backlogWindow {
+		t.closeWindow(b)
+	}
+	slowTransaction := b.transactionAge >= slowTransactionFrom && b.transactionAge < slowTransactionUntil
+	if t.slow && (regular || slowTransaction || t.backlogs > 0) {
+		t.began, t.until = b.at, b.at+trialStep
 		return trialStep
 	}
-	p.window.bytes += b.size
-	p.window.batches++
+	t.window.bytes += b.size
+	t.window.batches++
 	if b.first {
-		p.window.requests++
+		t.window.requests++
 	}
 	return 0
 }
 
-// restart begins to measure again, after a trial or a gap.
-func (p *backlogTrial) restart(now time.Duration, gap bool) {
-	if p.until > 0 {
-		p.hadBacklog = p.until-p.began > backlogWindow
-	}
-	if gap {
-		p.average = 0
-	}
-	p.until, p.rate, p.window = 0, 0, produceWindow{from: now}
-}
-
-// closeWindow updates the rates, and reports whether a trial cannot wait for its regular time.
-func (p *backlogTrial) closeWindow(b producedBatch) (urgent bool) {
-	w := p.window
-	p.window = produceWindow{from: b.at}
+// closeWindow measures the window that b ends, and begins the next.
+func (t *backlogTrial) closeWindow(b producedBatch) {
+	w := t.window
+	t.window = produceWindow{from: b.at}
 	rate := float64(w.bytes) / (b.at - w.from).Seconds()
-	surge := b.transactional && rate >= minSurgeRate && rate > 1.5*p.average
-	p.average += (rate - p.average) / 3
-
+	// A partition with a backlog has a batch in every request, so it gets the mean batch size for each.
+	partitionRate := rate * float64(w.requests) / float64(w.batches)
 	safe := float64(safeRate)
 	if b.transactional {
 		safe = safeTransactionalRate
 	}
-	p.rate = 0
-	// A partition with a backlog has a batch in every request.
-	if rate >= minBacklogRate && rate*float64(w.requests)/float64(w.batches) < safe {
-		p.rate = rate
+	t.slow = rate >= minBacklogRate && partitionRate < safe
+	if t.slow {
+		t.peak = max(rate, t.peak*peakDecay)
 	}
-	return surge || p.hadBacklog
 }
 
 // slowProducer is the state of a connection that has written to a topic in the mode all. From then on all its batches count,
@@ -138,7 +137,10 @@ func (p *produceCall) fastCommitsFor(h *batch.Header, group wal.GroupID) time.Du
 	if h.ProducerID >= 0 && c.usesLibrdkafka() && c.slow.writes.add(group, now) {
 		return slowWritesFor
 	}
-	first := !p.observed
+	b := producedBatch{at: now, wall: p.Began, size: h.Size, first: !p.observed, transactional: h.Transactional()}
 	p.observed = true
-	return c.slow.trial.observe(producedBatch{at: now, wall: p.Began, size: int(h.Size), first: first, transactional: h.Transactional()})
+	if b.transactional {
+		b.transactionAge = c.Node.Health.Transactions.Age(uint64(group), now)
+	}
+	return c.slow.trial.observe(b)
 }

@@ -10,9 +10,9 @@ import (
 
 // An idempotent librdkafka producer has five requests under way, each with one partition. If they take half a second, as with
 // object.store.replication=all, it serves ten partitions a second, and the others wait until they time out. A
-// backlogTrial would serve them only every 45 s.
+// backlogTrial would serve them only every 50 s.
 
-// maxSlowPartitions is for how many partitions of a node such a producer can wait for the object store.
+// maxSlowPartitions is the most partitions of a node that such a producer can write through the object store.
 const maxSlowPartitions = 10
 
 // slowWritesFor is how long a partition counts after its last batch.
@@ -24,7 +24,7 @@ type slowWrite struct {
 	at    time.Duration
 }
 
-// slowWrites is ordered by time.
+// slowWrites has a connection's most recently written partitions, oldest first.
 type slowWrites []slowWrite
 
 // usesLibrdkafka reports whether the client is librdkafka, or one of its bindings.

@@ -30,7 +30,8 @@ const (
 	Level6 FeatureLevel = 6
 	// Level7 lets long-running work store its progress.
 	Level7 FeatureLevel = 7
-	// Level8 tracks the records that consumer groups have not read, and lets the log recycle drained files.
+	// Level8 tracks the records that consumer groups have not read, and lets the log recycle drained files. It also adds
+	// replication through the object store, and client.racks.
 	Level8 FeatureLevel = 8
 	// MaxLevel is the highest level that this program supports. A new cluster starts at it.
 	MaxLevel = Level8

@@ -12,7 +12,7 @@ const (
 
 	// The group decides these.
 	RouteQuiet    // the partition has little traffic
-	RouteBehind   // the follower is not in sync, or Raft probes it
+	RouteBehind   // this follower or a direct one is not in sync, or Raft probes it
 	RouteChanging // leadership, members or the config change
 	RouteWindow   // Raft's window is full
 	RouteProducer // a producer cannot wait for the store

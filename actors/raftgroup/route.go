@@ -21,8 +21,8 @@ const (
 	stallAfter = 80 * time.Millisecond
 	// avoidFor is how long a follower that has stalled a commit is the last choice for the direct route.
 	avoidFor = 5 * time.Minute
-	// A partition earns a byte of credit for each that it appends, and pays the minimum rate. It starts to use the store
-	// with credit for startSeconds, and stops when none is left.
+	// Each appended byte adds a byte of credit, which drains at the minimum rate. A partition starts to use the store at
+	// startSeconds of credit, holds at most maxSeconds, and stops at none.
 	startSeconds, maxSeconds = 2, 4
 )
 
@@ -95,7 +95,8 @@ func (r *Routes) earn(now time.Duration, bytes int, minRate int64) {
 	r.creditAt = now
 }
 
-// set changes a follower's route. A fallback begins a pause, during which its cause stays. RouteProducer ends at fastUntil instead.
+// set changes a follower's route. Leaving the store begins a pause, during which the route keeps naming the cause.
+// RouteProducer needs no pause: it ends at fastUntil.
 func (f *routed) set(route message.Route, now time.Duration) {
 	if f.route == message.RouteStore && route > message.RouteStore && route != message.RouteProducer {
 		if route == message.RouteStalled { // disks stall now and then, and an attempt costs little
@@ -108,7 +109,7 @@ func (f *routed) set(route message.Route, now time.Duration) {
 	f.route = route
 }
 
-// KeepCommitsFast has the mode all act like one, from the next tick until d has passed.
+// KeepCommitsFast makes the mode `all` behave as the mode `one`, from the next tick until d has passed.
 func (g *Group) KeepCommitsFast(d time.Duration) {
 	if g.routes != nil {
 		g.routes.fastUntil = max(g.routes.fastUntil, g.c.Node.Env.Clock.Monotonic()+d)

@@ -85,7 +85,7 @@
 //
 //  18. A follower never tells a consumer that its position is beyond the log, or diverges from it (fetch.go).
 //     With nearby reads, it serves no consumer while its leader reports it out of sync (lagging.go).
-//     A leader hands over when a follower is gone whose consumers need that to return.
+//     A leader transfers leadership when a follower dies, if that follower's consumers return only after a leader change.
 //
 // # Parts
 //

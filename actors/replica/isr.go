@@ -26,7 +26,7 @@ type inSync struct {
 	announced cluster.Leadership
 	leader    wal.ReplicaID // announced with it
 	leading   bool          // likewise
-	followed  uint8         // ticks as a follower in this role, up to joinTicks; joinTicks once it was reported
+	followed  uint8         // ticks spent waiting for the leader's report; joinTicks once that wait is over
 }
 
 // seen is what the leader saw of another replica.

@@ -8,10 +8,10 @@ import (
 	"chronik/wal"
 )
 
-// A consumer stays with its preferred replica for 5 to 30 minutes. So where consumers read from followers, one that its
-// leader does not report in sync refuses them. The leader sends them only to a follower that it reports, by the same list.
+// A consumer stays with its preferred replica for 5 to 30 minutes. So with nearby reads, a follower refuses fetches while its
+// leader reports it out of sync. The leader redirects consumers only to followers in that same report.
 
-// joinTicks is how long a follower has to be reported by a new leader, whose first report names only itself.
+// joinTicks is how long a follower waits to appear in a new leader's report. The first report names only the leader.
 const joinTicks = 20
 
 // reportedInSync reports whether the leader of this term lists this replica. known is false without such a list.

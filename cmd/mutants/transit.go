@@ -17,7 +17,7 @@ var transitMutants = []mutant{
 		"after every heartbeat\n		return message.RouteBehind", "after every heartbeat\n		return message.RouteStore",
 		[]string{"-count=1 -run TestStoreReplicationProbesDirectly ./actors/actortest"}},
 	{"TRANSIT", "a backlog does not extend its trial", "actors/api/produce_backlog.go",
-		"p.until+min(earned, trialStep)", "p.until+min(earned, 0)", []string{"-count=1 -run TestModeAllDrainsABacklog ./actors/actortest"}},
+		"t.until+min(earned, trialStep)", "t.until+min(earned, 0)", []string{"-count=1 -run TestModeAllDrainsABacklog ./actors/actortest"}},
 	{"TRANSIT", "objects are left to the sweep", "actors/peerlink/transit/packer.go",
 		"return objects.Delete(ctx, key)", "return objects.Admit(ctx, objectstore.OpDelete, key)", transitTests},
 }

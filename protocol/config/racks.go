@@ -122,6 +122,9 @@ const (
 	MinTransitObject = 512 << 10
 	// MinTransitRate is the minimum traffic of a partition, in bytes per second. A slower one should quiesce instead.
 	MinTransitRate = 16 << 10
+	// BacklogTrialInterval is how often a slow producer gets fast commits in the mode all, to see whether it has a backlog.
+	// It allows two trials within Java's delivery timeout of 120 s.
+	BacklogTrialInterval = 50 * time.Second
 )
 
 var storeReplications = []string{StoreNone: "none", StoreOne: "one", StoreAll: "all"}

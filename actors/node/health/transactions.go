@@ -34,6 +34,16 @@ func (o *OpenTransactions) Set(t OpenTransaction) {
 	o.oldest[t.Group] = t
 }
 
+// Age returns the age of a replica's entry, or 0 if no transaction is open.
+func (o *OpenTransactions) Age(group uint64, now time.Duration) time.Duration {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if t, open := o.oldest[group]; open {
+		return now - t.Since
+	}
+	return 0
+}
+
 // Before returns the entries that are older than a monotonic time, in no particular order.
 func (o *OpenTransactions) Before(limit time.Duration) (found []OpenTransaction) {
 	o.mu.Lock()

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"chronik/cmd/internal/e2e"
+	"chronik/protocol/config"
 )
 
 const (
@@ -38,7 +39,7 @@ func zonesRow() experiment {
 			"rclone, in memory and at idle priority, delayed by 200 ms for a PUT and 80 ms otherwise. Crossings (the kernel's byte counts " +
 			"of the peer sockets), CPU and requests are measured for 8 s. Then a plain topic gets 300 batches of 1 KB " +
 			"a second for 12 s. Memory is the largest node's. Java's producers run at full speed beside the 10 MB/s, " +
-			"between two tests for a backlog."}
+			"between two trials for a backlog."}
 	compared := func(turn benchTurn, figure string) benchLine { return turn.line(figure).against("none", none) }
 	crossings := func(turn benchTurn, goal float64) benchLine {
 		l := compared(turn, figureCrossings).atMost(goal)
@@ -258,7 +259,7 @@ func zonesJavaTurn() benchTurn {
 
 // avoidBacklogTrial waits until the nodes will not test slow producers for a backlog within d; see api.backlogTrial.
 func avoidBacklogTrial(d time.Duration) {
-	const every = 45 * time.Second
+	const every = config.BacklogTrialInterval
 	if next := every - time.Duration(time.Now().UnixNano())%every; next < d {
 		<-time.After(next)
 	}
