@@ -61,16 +61,16 @@ func measureFailover(r *turnRun) {
 	r.record(figureRestart, time.Since(began).Seconds())
 }
 
-// startMembers starts a new cluster of the turn's side.
-func (r *turnRun) startMembers() (members []member) {
+// startMembers starts a new cluster of the turn's side. Both sides understand the settings.
+func (r *turnRun) startMembers(settings ...string) (members []member) {
 	if r.side == sideChronik {
-		r.start()
+		r.use(e2e.StartCluster(r.t, r.nodeCount, "--config", e2e.ConfigFile(r.t, settings...)).Nodes...)
 		for _, n := range r.nodes {
 			members = append(members, member{n.Process, n.Addr, n.Restart})
 		}
 		return members
 	}
-	brokers := e2e.StartKafkas(r.t, r.nodeCount, "1g", deletesSoon)
+	brokers := e2e.StartKafkas(r.t, r.nodeCount, "1g", append(settings, deletesSoon)...)
 	r.broker = kafkaSide(r.side, brokers...)
 	for _, k := range brokers {
 		members = append(members, member{k.Process, k.Addr, func(t testing.TB) {

@@ -122,6 +122,13 @@ func (r benchResult) unsteady() bool {
 		slices.Max(r.baseline) > steadySpread*slices.Min(r.baseline)
 }
 
+// stalled is the value of a wait that did not end within its limit. It sorts last, and has no ratio.
+const stalled = math.MaxFloat64
+
+func (r benchResult) stalled() bool {
+	return e2e.Median(r.ours) == stalled || e2e.Median(r.baseline) == stalled
+}
+
 // value returns what the goal is about.
 func (r benchResult) value() (v float64, ok bool) {
 	switch {
@@ -149,7 +156,7 @@ func (r benchResult) cells() []string {
 		baseline = r.baselineName + ": " + withSpread(r.baseline)
 		if r.paired {
 			ratio = withSpread(r.ratios())
-		} else if v, ok := r.value(); ok && e2e.Median(r.baseline) > 0 {
+		} else if v, ok := r.value(); ok && e2e.Median(r.baseline) > 0 && !r.stalled() {
 			ratio = fmt.Sprintf("%.2f", v)
 			if v > 0 && v < 0.005 {
 				ratio = fmt.Sprintf("%.3f", v)
@@ -227,6 +234,9 @@ func withSpread(v []float64) string {
 
 // significant shows about three digits.
 func significant(v float64) string {
+	if v == stalled {
+		return "stalled"
+	}
 	return strconv.FormatFloat(v, 'f', 2-int(math.Log10(min(max(v, 1), 100))), 64)
 }
 
@@ -393,7 +403,7 @@ func TestBenchPage(t *testing.T) {
 			t.Errorf("%s: the section is empty, or its parts are not the page", name)
 		}
 	}
-	measured := regexp.MustCompile(`([\d.]+( \([\d.-]+\))?)? \||Measured\swith(?s:.*)`)
+	measured := regexp.MustCompile(`(([\d.]+|stalled)( \([\w.-]+\))?)? \||Measured\swith(?s:.*)`)
 	for _, e := range benchRows() {
 		all := samples{}
 		for _, l := range e.lines {

@@ -38,8 +38,8 @@ func benchRows() []experiment {
 		neighboursRow(), replicaMoveRow(), uploadRow(), manyReadersRow(), oneReaderRow(), backupRateRow(),
 		tablesRow(), cloudRow(), rebuildRow(), singleActorsRow(), writeAmplificationRow(), diskThroughputRow(), manyPartitionsRow(),
 		restProxyRow(), startUpRow(), clusterRow(), clusterLatencyRow(), replicatedClientsRow(), keyedRateRow(),
-		zonesRow(), slowPartitionsRow(), slowKafkaRow(), failoverRow(), tableBacklogRow(), rollingRestartRow(),
-		linkCopyRow(), linkLagRow(), linkLimitsRow(), linkIdleRow()}
+		zonesRow(), slowPartitionsRow(), slowKafkaRow(), failoverRow(), clientFailoverRow(), tableBacklogRow(),
+		rollingRestartRow(), linkCopyRow(), linkLagRow(), linkLimitsRow(), linkIdleRow()}
 }
 
 // line returns a line with one figure of a turn of Chronik.
