@@ -24,11 +24,7 @@ const (
 	warmFaults              = 1000
 	leastWarmUp, mostWarmUp = 10 * time.Second, 2 * time.Minute
 
-	// Beyond kafkaPartitions, Kafka may fall behind on a small machine. Such rows also show what it has acknowledged.
-	kafkaPartitions = 1000
-
-	figureAcknowledged = "acknowledged per second"
-	ofChronik          = " of Chronik"
+	ofChronik = " of Chronik"
 
 	pairedMethod  = "Five pairs of 5 s each."
 	ratioMethod   = "The ratio is the median of the pairs' ratios, with the lowest and highest."
@@ -97,15 +93,12 @@ func (p pair) measure(seconds int) {
 		})
 	})
 	for i, f := range figures {
-		side := p.sides[i].side
-		mayFallBehind := side == sideKafka && p.workload.partitions > kafkaPartitions
-		if err := p.workload.keptUp(f); err != nil && !mayFallBehind {
-			r.t.Fatalf("%s: %v", side, err)
+		if err := p.workload.keptUp(f); err != nil {
+			r.t.Fatalf("%s: %v", p.sides[i].side, err)
 		}
 		for _, share := range shares[i] {
 			r.record(figureCPUEach+suffixes[i], share*1e6/f.RecordsPerSec)
 		}
-		r.record(figureAcknowledged+suffixes[i], f.RecordsPerSec)
 		r.record(figureP50+suffixes[i], f.P50)
 	}
 }
@@ -176,12 +169,9 @@ func pairedRow(name string, nodes int, method string, workloads []clientWorkload
 			turn := w.pairedTurn(side)
 			e.turns = append(e.turns, turn)
 			cpu := turn.pairedLine(figureCPUEach)
-			switch {
-			case side == sideRelease:
+			if side == sideRelease {
 				e.lines = append(e.lines, cpu.atMost(w.ofRelease), turn.pairedLine(figureP50).atMost(max(1, w.ofRelease)))
-			case w.partitions > kafkaPartitions:
-				e.lines = append(e.lines, cpu.atMost(1), turn.pairedLine(figureP50), turn.pairedLine(figureAcknowledged))
-			default:
+			} else {
 				e.lines = append(e.lines, cpu.atMost(1))
 			}
 		}

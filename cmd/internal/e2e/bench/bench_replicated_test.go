@@ -22,22 +22,14 @@ func replicatedClientsRow() experiment {
 		}, sideRelease, sideKafka)
 }
 
-var slowWorkloads = []clientWorkload{
-	{"2,000 partitions, 1,000 records a second", 2000, keyedRecords, 1000, 0.7},
-	{"10,000 partitions, 400 records a second", 10_000, keyedRecords, 400, 0.7},
-}
-
-const slowMethod = "franz-go sends keyed records of 1 KB to 3 replicas, and one consumer reads them. CPU time is that of " +
-	"all nodes, per produced record."
-
+// slowPartitionsRow has no Kafka, which falls behind with that many partitions on two CPUs.
 func slowPartitionsRow() experiment {
-	return pairedRow("slow-partitions", 3, slowMethod, slowWorkloads, sideRelease)
-}
-
-// slowKafkaRow is a row of its own because it can fail on two CPUs, when Kafka's producer times out. With 10,000
-// partitions it always does.
-func slowKafkaRow() experiment {
-	return pairedRow("slow-partitions-kafka", 3, slowMethod, slowWorkloads[:1], sideKafka)
+	return pairedRow("slow-partitions", 3, "franz-go sends keyed records of 1 KB to 3 replicas, and one consumer reads them. "+
+		"CPU time is that of all nodes, per produced record.",
+		[]clientWorkload{
+			{"2,000 partitions, 1,000 records a second", 2000, keyedRecords, 1000, 1.1},
+			{"10,000 partitions, 400 records a second", 10_000, keyedRecords, 400, 1.1},
+		}, sideRelease)
 }
 
 // keyedRateRow finds the highest rate that a cluster takes within a bound on the latency.

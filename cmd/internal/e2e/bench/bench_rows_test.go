@@ -38,7 +38,7 @@ func benchRows() []experiment {
 		neighboursRow(), replicaMoveRow(), uploadRow(), manyReadersRow(), oneReaderRow(), backupRateRow(),
 		tablesRow(), cloudRow(), rebuildRow(), singleActorsRow(), writeAmplificationRow(), diskThroughputRow(), manyPartitionsRow(),
 		restProxyRow(), startUpRow(), clusterRow(), clusterLatencyRow(), replicatedClientsRow(), keyedRateRow(),
-		zonesRow(), slowPartitionsRow(), slowKafkaRow(), failoverRow(), clientFailoverRow(), tableBacklogRow(),
+		zonesRow(), slowPartitionsRow(), failoverRow(), clientFailoverRow(), tableBacklogRow(),
 		rollingRestartRow(), linkCopyRow(), linkLagRow(), linkLimitsRow(), linkIdleRow()}
 }
 
