@@ -16,14 +16,15 @@ const (
 
 // examination finds out whether the broker of a silent session has stopped without closing its connections. That is so only
 // if it ignores a ping on a new connection, and another broker no longer lists it. A slow request, a throttled client or an
-// overloaded broker therefore keeps its connection.
+// overloaded broker therefore keeps its connection. The exception is a bootstrap address that no broker advertises: it is
+// never listed, so an ignored ping moves its requests to another broker.
 type examination struct {
 	suspect *session
 	heardAt time.Duration // of suspect, when the examination began
 	lane    int           // of its connections
 }
 
-// watch runs about once in suspectAfter while a request is in flight.
+// watch starts an examination if the session is silent. It runs once per suspectAfter while a request is in flight.
 func (s *session) watch() {
 	c, now := s.client, s.client.env.Clock.Monotonic()
 	if received := s.socket.Received(); received != s.heard {
@@ -38,13 +39,13 @@ func (s *session) watch() {
 	e.ping()
 }
 
-// stillSilent reports whether the suspect has waited throughout the examination.
+// stillSilent reports whether the suspect has waited for a response, and received nothing, since the examination began.
 func (e *examination) stillSilent() bool {
 	s := e.suspect
 	return !s.closed && len(s.inflight) > 0 && s.heardAt == e.heardAt && s.socket.Received() == s.heard
 }
 
-// ping goes on to the witnesses unless the broker responds to ApiVersions, which needs no login, or refuses the connection.
+// ping sends ApiVersions, which needs no login, on a new connection. Without a response or a refusal, it calls askWitnesses.
 func (e *examination) ping() {
 	c, addr := e.suspect.client, e.suspect.addr
 	to, responded := address(addr), false
@@ -54,8 +55,9 @@ func (e *examination) ping() {
 	}}
 	c.conns = append(c.conns, ping)
 	ping.dialNext()
-	c.After(pingTimeout, func() { // also after a response, which limits the rate of pings
-		c.Disconnect(to, e.lane)
+	// The wait also follows a response, which limits the rate of pings. An unanswered ping stays open until its session
+	// times out, since a broker logs an unfinished TLS handshake as a failed login.
+	c.After(pingTimeout, func() {
 		if responded || !e.stillSilent() {
 			delete(c.examining, addr)
 			return
@@ -102,7 +104,7 @@ func (c *Client) abandon(addr string) {
 	c.abandoned[addr] = true
 	for _, conn := range slices.Clone(c.conns) {
 		if s := conn.session; s != nil && s.addr == addr {
-			s.fail(ErrTimeout, "the broker does not respond, and another one lists it as down")
+			s.fail(ErrTimeout, "the broker does not respond, and other brokers do not list its address")
 		}
 	}
 }

@@ -74,3 +74,14 @@ func TestFrozenBootstrapServerDelaysOnlyOneConnection(t *testing.T) {
 		}
 	}
 }
+
+func TestPingOutlastsABriefStall(t *testing.T) {
+	r := newTrio(t)
+	r.frozen = "b1:1"
+	before := len(r.sockets)
+	r.client.Send(Request{Body: kmsg.NewPtrFetchRequest()}, func(Response, error) {})
+	r.run(suspectAfter + 2*pingTimeout)
+	if ping := r.sockets[before]; ping.addr != r.frozen || ping.closed {
+		t.Errorf("the ping went to %s; closed: %v", ping.addr, ping.closed)
+	}
+}
