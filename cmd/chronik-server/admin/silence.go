@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -22,10 +21,13 @@ const (
 	// suspectAfter is how long a dial, read or write may block before its node is pinged.
 	suspectAfter = time.Second
 	pingTimeout  = 2 * time.Second
+	// pingLifetime is how long a ping stays open. A late response still shows that the node is up, and a node logs an
+	// unfinished TLS handshake as a failed login.
+	pingLifetime = 10 * time.Second
 	maxWitnesses = 3
 )
 
-// silenceError is the address of a node that is down.
+// silenceError is the timeout of a dial to a node that is down. Its value is the address.
 type silenceError string
 
 func (e silenceError) Error() string {
@@ -108,7 +110,7 @@ func (c *Client) repeatAfterLoss(ctx context.Context, read func() error) error {
 	return read()
 }
 
-// retryRead is retry for a read from a coordinator.
+// retryRead combines retry and repeatAfterLoss, for a read from a coordinator.
 func (c *Client) retryRead(ctx context.Context, read func() error) error {
 	return retry(ctx, func() error { return c.repeatAfterLoss(ctx, read) })
 }
@@ -151,7 +153,7 @@ func (w *silenceWatch) connect(ctx context.Context, network, address string) (ne
 	return &watchedConn{Conn: conn, watch: w, address: a, up: up, unwatch: unwatch}, nil
 }
 
-// block notes an operation that waits for a node, until done is called.
+// block has the node examined unless done is called within suspectAfter.
 func (w *silenceWatch) block(a *watchedAddress) (done func()) {
 	timer := time.AfterFunc(suspectAfter, func() {
 		a.blocked.Add(1)
@@ -170,9 +172,10 @@ func (w *silenceWatch) examine(a *watchedAddress) {
 		return
 	}
 	ctx := w.client.Context()
+	responses := make(chan struct{}, 1)
 	for down := false; w.keepExamining(ctx, a, down); {
 		next := time.Now().Add(pingTimeout)
-		switch silent := w.ignoresPing(ctx, a.address); {
+		switch silent := w.ignoresPing(ctx, a.address, responses); {
 		case silent && !down:
 			down = w.reportedDown(ctx, a.address) && a.blocked.Load() > 0
 			if down {
@@ -204,14 +207,35 @@ func (w *silenceWatch) keepExamining(ctx context.Context, a *watchedAddress, dow
 	return a.examining
 }
 
-// ignoresPing reports whether ApiVersions, which needs no login, gets neither a response nor a refusal on a new connection.
-func (w *silenceWatch) ignoresPing(ctx context.Context, address string) bool {
-	deadline := time.Now().Add(pingTimeout)
-	ctx, cancel := context.WithDeadline(ctx, deadline)
+// ignoresPing starts a ping, and reports whether pingTimeout passes without a response to it or to an earlier one.
+func (w *silenceWatch) ignoresPing(ctx context.Context, address string, responses chan struct{}) bool {
+	go func() {
+		began := time.Now()
+		err := w.ping(ctx, address)
+		// A later error may be a timeout, ours or a proxy's.
+		refused := time.Since(began) < pingTimeout && !errors.Is(err, syscall.EHOSTUNREACH)
+		if err == nil || refused {
+			select {
+			case responses <- struct{}{}:
+			default:
+			}
+		}
+	}()
+	select {
+	case <-responses:
+		return false
+	case <-time.After(pingTimeout):
+		return true
+	}
+}
+
+// ping sends ApiVersions, which needs no login, on a new connection, and waits for the response.
+func (w *silenceWatch) ping(ctx context.Context, address string) error {
+	ctx, cancel := context.WithTimeout(ctx, pingLifetime)
 	defer cancel()
 	conn, err := w.dial(ctx, "tcp", address)
 	if err != nil {
-		return !time.Now().Before(deadline) || errors.Is(err, syscall.EHOSTUNREACH)
+		return err
 	}
 	defer func() { _ = conn.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Now()) })()
@@ -220,7 +244,7 @@ func (w *silenceWatch) ignoresPing(ctx context.Context, address string) bool {
 	if err == nil {
 		_, err = conn.Read(make([]byte, 4<<10)) // unread bytes would make Close reset the connection
 	}
-	return errors.Is(err, os.ErrDeadlineExceeded)
+	return err
 }
 
 // reportedDown asks a few other nodes, and reports whether the first that answers lists the node at an address as down.
@@ -229,7 +253,7 @@ func (w *silenceWatch) reportedDown(ctx context.Context, address string) bool {
 	if len(witnesses) == 0 {
 		return false
 	}
-	// A client of its own, since a canceled request closes its connection.
+	// Use a separate client, since canceling a request closes its connection.
 	probe, err := kgo.NewClient(kgo.SeedBrokers(witnesses...), kgo.Dialer(w.dial), kgo.DisableClientMetrics(),
 		kgo.ClientID(w.client.OptValue(kgo.ClientID).(string)), kgo.SASL(w.client.OptValue(kgo.SASL).([]sasl.Mechanism)...))
 	if err != nil {

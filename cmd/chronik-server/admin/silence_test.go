@@ -95,6 +95,25 @@ func TestOnlyANodeThatIsDownLosesItsConnections(t *testing.T) {
 	}
 }
 
+func TestNodeThatReturnsSlowlyIsUsedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p silentPair
+		p.setDelays(0, time.Hour)
+		c := p.open(t, "n:2")
+		p.unlisted.Store(true)
+		p.setDelays(time.Hour, time.Hour)
+		if _, err := c.Seed().Request(t.Context(), kmsg.NewPtrListGroupsRequest()); err == nil {
+			t.Fatal("the frozen node responded")
+		}
+		p.unlisted.Store(false)
+		p.setDelays(pingTimeout+time.Second, 0)
+		<-time.After(5 * pingTimeout)
+		if _, err := identify(t.Context(), c.Seed()); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 func TestReadsSucceedWithoutANodeThatFreezes(t *testing.T) {
 	for name, read := range map[string]func(context.Context, *Client) error{
 		"all nodes": func(ctx context.Context, c *Client) error {
