@@ -22,7 +22,7 @@ const (
 	minPieceBytes = 2 * mergeBytes / mergePieces
 	// Progress is saved when 1/unsavedShare of the uploaded bytes is unsaved, so that a long upload has few records.
 	unsavedShare = 128
-	// Progress is not saved until it stands for minUnsavedTime of work, so that a quick upload has few records, too.
+	// Progress is saved only once the oldest unsaved pack was begun minUnsavedTime ago, so that a quick upload has few records.
 	minUnsavedTime = time.Second
 	// keepSuspended is how long the packs of an interrupted point wait for a point that uses them.
 	keepSuspended = 14 * 24 * time.Hour

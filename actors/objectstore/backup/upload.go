@@ -94,7 +94,7 @@ func (u *upload) records(ctx context.Context, base []restorepoint.Blob) error {
 	for parts := u.arrange(); len(parts) > 0 && err == nil; parts = u.takeCompacted() {
 		err = u.pass(ctx, parts)
 	}
-	if err == nil { // the point may still fail
+	if err == nil { // if the point fails later, the next one can use these packs
 		err = u.saveProgress(ctx)
 	}
 	return u.saved.saving.Wait(ctx, err)
