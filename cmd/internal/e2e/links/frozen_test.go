@@ -27,8 +27,8 @@ func TestLinksAndCommandsLeaveFrozenNode(t *testing.T) {
 	living := e2e.CommandLine{T: t, Addrs: cluster.Addrs()[1:2]}
 	target := e2e.CommandLine{T: t, Addrs: []string{e2e.StartStandalone(t).Addr}}
 	source.Run("topic create t --partitions 1")
-	source.Run("cluster transfer-leader t-0 1")
 	source.Pipe("before\n", "topic produce t")
+	source.Run("cluster transfer-leader t-0 1")
 	if r := target.Try("", "link create l --source", cluster.Bootstrap()); r.Code != 0 {
 		t.Fatalf("%+v", r)
 	}
