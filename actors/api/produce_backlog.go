@@ -26,11 +26,13 @@ const (
 	// each trial in a row that finds a backlog, up to maxDoublings times.
 	firstTrialLimit, maxDoublings = 15 * time.Second, 4
 
-	// Below minBacklogRate, a connection gets no trial.
+	// Rates are in bytes per second. Below minBacklogRate, a connection gets no trial.
 	minBacklogRate = 1 << 10
-	// At these rates to a partition, Java's buffer of 32 MiB drains in about half of the delivery timeout, and of the
-	// transaction timeout of Kafka Streams, which is 10 s.
-	safeRate, safeTransactionalRate = 512 << 10, 8 << 20
+	// Nor does it from safeRate to a partition on. Java's default buffer then drains in 4 s, and one of 1 GiB within about the
+	// delivery timeout.
+	safeRate = 8 << 20
+	// A backlog usually begins with a surge, which gets a trial at once: a rate of minSurgeRate or more that exceeds the peak by half.
+	minSurgeRate = 24 << 10
 	// A transaction may time out before the next regular trial, so it gets one between these ages.
 	slowTransactionFrom, slowTransactionUntil = 3 * time.Second, 7 * time.Second
 
@@ -46,7 +48,7 @@ type backlogTrial struct {
 	window produceWindow
 
 	slow bool // the last window's rate allows a trial
-	// peak is the highest rate of recent slow windows, in bytes per second. A single window could be a lull.
+	// peak is the highest rate of recent slow windows. A single window could be a lull.
 	peak float64
 
 	began, until time.Duration // of the trial; until is 0 without one
@@ -61,11 +63,10 @@ type produceWindow struct {
 
 // producedBatch is the input of backlogTrial.
 type producedBatch struct {
-	at            time.Duration // monotonic
-	wall          time.Time
-	size          int
-	first         bool // of its request
-	transactional bool
+	at    time.Duration // monotonic
+	wall  time.Time
+	size  int
+	first bool // of its request
 	// transactionAge is that of the partition's oldest open transaction, if the batch is transactional.
 	transactionAge time.Duration
 }
@@ -88,11 +89,12 @@ func (t *backlogTrial) observe(b producedBatch) time.Duration {
 	if t.until > 0 || gap {
 		t.until, t.slow, t.window = 0, false, produceWindow{from: b.at}
 	}
+	surge := false
 	if b.first && b.at-t.window.from >= backlogWindow {
-		t.closeWindow(b)
+		surge = t.closeWindow(b.at)
 	}
 	slowTransaction := b.transactionAge >= slowTransactionFrom && b.transactionAge < slowTransactionUntil
-	if t.slow && (regular || slowTransaction || t.backlogs > 0) {
+	if t.slow && (regular || surge || slowTransaction || t.backlogs > 0) {
 		t.began, t.until = b.at, b.at+trialStep
 		return trialStep
 	}
@@ -104,21 +106,20 @@ func (t *backlogTrial) observe(b producedBatch) time.Duration {
 	return 0
 }
 
-// closeWindow measures the window that b ends, and begins the next.
-func (t *backlogTrial) closeWindow(b producedBatch) {
+// closeWindow measures the window, and begins the next.
+func (t *backlogTrial) closeWindow(now time.Duration) (surge bool) {
 	w := t.window
-	t.window = produceWindow{from: b.at}
-	rate := float64(w.bytes) / (b.at - w.from).Seconds()
+	t.window = produceWindow{from: now}
+	rate := float64(w.bytes) / (now - w.from).Seconds()
 	// A partition with a backlog has a batch in every request, so it gets the mean batch size for each.
 	partitionRate := rate * float64(w.requests) / float64(w.batches)
-	safe := float64(safeRate)
-	if b.transactional {
-		safe = safeTransactionalRate
+	t.slow = rate >= minBacklogRate && partitionRate < safeRate
+	if !t.slow {
+		return false
 	}
-	t.slow = rate >= minBacklogRate && partitionRate < safe
-	if t.slow {
-		t.peak = max(rate, t.peak*peakDecay)
-	}
+	surge = rate >= minSurgeRate && rate > 1.5*t.peak
+	t.peak = max(rate, t.peak*peakDecay)
+	return surge
 }
 
 // slowProducer is the state of a connection that has written to a topic in the mode all. From then on all its batches count,
@@ -137,9 +138,9 @@ func (p *produceCall) fastCommitsFor(h *batch.Header, group wal.GroupID) time.Du
 	if h.ProducerID >= 0 && c.usesLibrdkafka() && c.slow.writes.add(group, now) {
 		return slowWritesFor
 	}
-	b := producedBatch{at: now, wall: p.Began, size: h.Size, first: !p.observed, transactional: h.Transactional()}
+	b := producedBatch{at: now, wall: p.Began, size: h.Size, first: !p.observed}
 	p.observed = true
-	if b.transactional {
+	if h.Transactional() {
 		b.transactionAge = c.Node.Health.Transactions.Age(uint64(group), now)
 	}
 	return c.slow.trial.observe(b)

@@ -95,7 +95,7 @@ func (m modelProducer) run(seed uint64) (result modelResult) {
 		}
 		for buffer.bytes > 0 && len(requests) < m.inFlight {
 			r := buffer.take(m.batchBytes)
-			b := producedBatch{at: now, wall: start.Add(now), size: r.size, first: true, transactional: m.transactional}
+			b := producedBatch{at: now, wall: start.Add(now), size: r.size, first: true}
 			if m.transactional {
 				b.transactionAge = now - transactionFrom
 			}
@@ -137,12 +137,13 @@ func TestTrialsEndBacklogs(t *testing.T) {
 		producer modelProducer
 		within   time.Duration
 	}{
-		"a burst":                      {modelProducer{inFlight: 5, batchBytes: java, input: burstInput(0)}, 57 * time.Second},
+		"a burst":                      {modelProducer{inFlight: 5, batchBytes: java, input: burstInput(0)}, 8 * time.Second},
 		"a burst near the ceiling":     {modelProducer{inFlight: 5, batchBytes: java, input: burstInput(120e3)}, 57 * time.Second},
-		"a distant producer":           {modelProducer{inFlight: 5, batchBytes: java, roundTrip: 80 * time.Millisecond, input: burstInput(50e3)}, 80 * time.Second},
-		"one request in flight":        {modelProducer{inFlight: 1, batchBytes: java, input: burstInput(10e3)}, 65 * time.Second},
+		"a distant producer":           {modelProducer{inFlight: 5, batchBytes: java, roundTrip: 80 * time.Millisecond, input: burstInput(50e3)}, 35 * time.Second},
+		"one request in flight":        {modelProducer{inFlight: 1, batchBytes: java, input: burstInput(10e3)}, 20 * time.Second},
 		"a little too much":            {modelProducer{inFlight: 5, batchBytes: java, input: steadyInput(200e3)}, 20 * time.Second},
-		"far too much":                 {modelProducer{inFlight: 5, batchBytes: java, input: steadyInput(5e6)}, 57 * time.Second},
+		"far too much":                 {modelProducer{inFlight: 5, batchBytes: java, input: steadyInput(5e6)}, 8 * time.Second},
+		"large batches":                {modelProducer{inFlight: 5, batchBytes: 128 << 10, input: steadyInput(5e6)}, 8 * time.Second},
 		"a first transaction":          {modelProducer{inFlight: 5, batchBytes: java, transactional: true, input: burstInput(0)}, 8 * time.Second},
 		"a larger transaction":         {modelProducer{inFlight: 5, batchBytes: java, transactional: true, input: burstInput(140e3)}, 9 * time.Second},
 		"transactions after an outage": {modelProducer{inFlight: 5, batchBytes: java, transactional: true, storeFrom: 7 * time.Minute, input: steadyInput(2e6)}, 9 * time.Second},
@@ -156,21 +157,20 @@ func TestTrialsEndBacklogs(t *testing.T) {
 	}
 }
 
-// TestTrialsCostLittleWithoutABacklog allows more for varying rates, since a trial after a lull may last until its first limit.
+// TestTrialsCostLittleWithoutABacklog allows more for varying rates, since a rise after a lull gets a trial.
 func TestTrialsCostLittleWithoutABacklog(t *testing.T) {
 	const java, large = 16 << 10, 256 << 10
 	for name, c := range map[string]struct {
 		producer modelProducer
 		direct   float64
 	}{
-		"a trickle":                     {modelProducer{inFlight: 5, batchBytes: java, input: steadyInput(600)}, 0},
-		"steady":                        {modelProducer{inFlight: 5, batchBytes: java, input: steadyInput(100e3)}, 0.05},
-		"varying":                       {modelProducer{inFlight: 5, batchBytes: java, input: varyingInput(120e3)}, 0.07},
-		"steady transactions":           {modelProducer{inFlight: 5, batchBytes: java, transactional: true, input: steadyInput(50e3)}, 0.05},
-		"varying transactions":          {modelProducer{inFlight: 5, batchBytes: java, transactional: true, input: varyingInput(80e3)}, 0.07},
-		"one request in flight":         {modelProducer{inFlight: 1, batchBytes: java, input: steadyInput(15e3)}, 0.05},
-		"large batches":                 {modelProducer{inFlight: 5, batchBytes: large, input: steadyInput(1e6)}, 0},
-		"a backlog that drains in time": {modelProducer{inFlight: 5, batchBytes: large, input: steadyInput(1e8)}, 0},
+		"a trickle":             {modelProducer{inFlight: 5, batchBytes: java, input: steadyInput(600)}, 0},
+		"steady":                {modelProducer{inFlight: 5, batchBytes: java, input: steadyInput(100e3)}, 0.05},
+		"varying":               {modelProducer{inFlight: 5, batchBytes: java, input: varyingInput(120e3)}, 0.11},
+		"steady transactions":   {modelProducer{inFlight: 5, batchBytes: java, transactional: true, input: steadyInput(50e3)}, 0.05},
+		"varying transactions":  {modelProducer{inFlight: 5, batchBytes: java, transactional: true, input: varyingInput(80e3)}, 0.11},
+		"one request in flight": {modelProducer{inFlight: 1, batchBytes: java, input: steadyInput(15e3)}, 0.05},
+		"large batches":         {modelProducer{inFlight: 5, batchBytes: large, input: steadyInput(1e6)}, 0.05},
 	} {
 		for seed := range uint64(4) {
 			if got := c.producer.run(seed); got.direct > c.direct || got.longestWait > 15*time.Second {

@@ -34,7 +34,7 @@ var causes = [message.NumRoutes]struct{ label, problem, advice string }{
 	message.RouteBehind:   {"follower_behind", "followers are not in sync", "check their disks and connections"},
 	message.RouteChanging: {"changing", "leaders or replicas are moving", "wait for the moves to end"},
 	message.RouteWindow:   {"window_full", "single partitions get over about 25 MB/s or 6,000 batches a second", "add partitions"},
-	message.RouteProducer: {"producer_waits", "producers would time out: they have a backlog of small batches, or are idempotent " +
+	message.RouteProducer: {"producer_waits", "the store would hold producers back: they have a backlog, or are idempotent " +
 		"librdkafka with over 10 partitions on a node", "raise Java's batch.size, give librdkafka fewer partitions, or " + useOne},
 	message.RouteStalled: {"slow_commit", "commits take over 100 ms, and so need every follower",
 		"check the nodes' disks and CPUs"},

@@ -28,37 +28,29 @@ const (
 
 	// zonesRate is in batches of 16 KB a second. In the mode one, each node must store over 2 MiB/s.
 	zonesRate   = 640
-	zonesWarmUp = 4 * time.Second
+	zonesWarmUp = 6 * time.Second // includes the first trial of each connection
 )
 
 func zonesRow() experiment {
 	none, one, all := zonesTurn("none"), zonesTurn("one"), zonesTurn("all")
-	java := zonesJavaTurn()
-	e := experiment{name: "zones", nodes: 3, turns: []benchTurn{none, one, all, java},
+	e := experiment{name: "zones", nodes: 3, turns: []benchTurn{none, one, all},
 		method: "Three nodes in three racks get 10 MB/s in 16 KB batches on 12 partitions, in open loop. The store is " +
 			"rclone, in memory and at idle priority, delayed by 200 ms for a PUT and 80 ms otherwise. Crossings (the kernel's byte counts " +
-			"of the peer sockets), CPU and requests are measured for 8 s. Then a plain topic gets 300 batches of 1 KB " +
-			"a second for 12 s. Memory is the largest node's. Java's producers run at full speed beside the 10 MB/s, " +
-			"between two trials for a backlog."}
+			"of the peer sockets), CPU and requests are measured for 8 s; in `all` for 50 s, which includes a trial for backlogs. " +
+			"Then a plain topic gets 300 batches of 1 KB a second for 12 s. Memory is the largest node's."}
 	compared := func(turn benchTurn, figure string) benchLine { return turn.line(figure).against("none", none) }
 	crossings := func(turn benchTurn, goal float64) benchLine {
 		l := compared(turn, figureCrossings).atMost(goal)
 		l.absolute = true
 		return l
 	}
-	costs := func(turn benchTurn) []benchLine {
-		return []benchLine{compared(turn, figureCPU), compared(turn, figureMemory), turn.line(figurePuts),
-			turn.line(figureGets), turn.line(figureFallbacks)}
-	}
 	e.lines = []benchLine{crossings(one, 1.05), compared(one, figureP50).atMost(1.1), compared(one, figureP99).atMost(1.5),
 		compared(one, figurePlainP50).atMost(1.1), compared(one, figurePlainP99).atMost(1.5)}
-	e.lines = append(e.lines, costs(one)...)
+	e.lines = append(e.lines, compared(one, figureCPU), compared(one, figureMemory), one.line(figurePuts), one.line(figureGets),
+		one.line(figureFallbacks))
 	e.lines = append(e.lines, crossings(all, 0.05), all.line(figureP50), all.line(figureP99).atMost(1000),
 		compared(all, figurePlainP50), compared(all, figurePlainP99))
-	e.lines = append(e.lines, costs(all)...)
-	for _, p := range javaProducers {
-		e.lines = append(e.lines, java.line(p.figure))
-	}
+	e.lines = append(e.lines, all.line(figureCPU), all.line(figureMemory), all.line(figurePuts), all.line(figureGets))
 	return e
 }
 
@@ -113,6 +105,9 @@ func zonesTurn(mode string) benchTurn {
 		z := startZones(r, mode)
 		r.create("plain", 3, nil)
 		alone, beside := r.seconds(8), r.seconds(12)
+		if mode == "all" {
+			alone = r.seconds(int(config.BacklogTrialInterval / time.Second))
+		}
 		f := z.underLoad(alone+beside+1, func() {
 			fallbacks := z.fallbacks()
 			z.recordCosts(time.Duration(alone) * time.Second)
@@ -214,53 +209,4 @@ func (z *zones) peerSockets() map[string]int64 {
 		z.t.Fatalf("ss does not show a connection for each pair of nodes:\n%s", out)
 	}
 	return sockets
-}
-
-var javaProducers = []struct {
-	figure   string
-	settings []string
-}{
-	{"KB/s to a partition with default settings", nil},
-	{"KB/s with `batch.size=262144`", []string{"--command-property", "batch.size=262144"}},
-}
-
-// zonesJavaTurn needs the other load too: Java's producers alone send too little for the store to be used.
-func zonesJavaTurn() benchTurn {
-	return benchTurn{"all, Java", sideChronik, func(r *turnRun) {
-		const recordBytes, javaWarmUp = 1000, 8
-		z := startZones(r, "all")
-		topic := func(i int) string { return fmt.Sprint("java-", i) }
-		arguments := make([][]string, len(javaProducers))
-		for i, p := range javaProducers {
-			r.create(topic(i), 1, e2e.ReplicationMode("all"))
-			arguments[i] = append([]string{"--bootstrap-server", z.cluster.Bootstrap(), "--topic", topic(i), "--throughput", "-1",
-				"--num-records", "100000000", "--record-size", fmt.Sprint(recordBytes)}, p.settings...)
-		}
-		e2e.JavaArgs(r.t, "kafka-producer-perf-test", nil) // the first call may take seconds
-		seconds := r.seconds(10)
-		avoidBacklogTrial(zonesWarmUp + time.Duration(javaWarmUp+seconds+2)*time.Second)
-		z.underLoad(javaWarmUp+seconds+1, func() {
-			for _, args := range arguments {
-				defer e2e.StartJava(r.t, "kafka-producer-perf-test", args...).Kill()
-			}
-			<-time.After(javaWarmUp * time.Second)
-			began, before := time.Now(), make([]int64, len(javaProducers))
-			for i := range javaProducers {
-				before[i] = z.records(topic(i))
-			}
-			<-time.After(time.Duration(seconds) * time.Second)
-			for i, p := range javaProducers {
-				r.record(p.figure, float64(z.records(topic(i))-before[i])*recordBytes/1e3/time.Since(began).Seconds())
-			}
-		})
-		fmt.Printf("%s: bytes sent directly: %v\n", r.name, e2e.Series(r.t, "chronik_transit_direct_bytes_total", r.nodes...))
-	}}
-}
-
-// avoidBacklogTrial waits until the nodes will not test slow producers for a backlog within d; see api.backlogTrial.
-func avoidBacklogTrial(d time.Duration) {
-	const every = config.BacklogTrialInterval
-	if next := every - time.Duration(time.Now().UnixNano())%every; next < d {
-		<-time.After(next)
-	}
 }

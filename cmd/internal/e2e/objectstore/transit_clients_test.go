@@ -32,6 +32,25 @@ func TestTransitClientsOnAzurite(t *testing.T) {
 	}
 }
 
+// TestTransitDrainsABacklog has Java's default producer send 50 MB to one partition. Through the store alone, most of its
+// records would expire.
+func TestTransitDrainsABacklog(t *testing.T) {
+	suite.Require(t, suite.Extended)
+	suite.Alone(t)
+	e2e.Classpath(t)
+	r := startTransit(t, transitS3(t, e2e.StartS3(t)), "all", 3)
+	e2e.CreateTopic(t, r.Addrs(), "backlog", 1, 3, e2e.ReplicationMode("all"))
+	out, err := e2e.Java(t, 5*time.Minute, "", "kafka-producer-perf-test", "--bootstrap-server", r.Bootstrap(), "--topic", "backlog",
+		"--throughput", "-1", "--num-records", "50000", "--record-size", "1000")
+	if stored := len(e2e.ReadAll(t, r.Addrs(), "backlog")); err != nil || stored != 50_000 {
+		t.Errorf("%d records are stored: %v\n%s", stored, err, out)
+	}
+	if e2e.SeriesTotal(t, transitFallbacks+`{cause="producer_waits"`, r.Nodes...) == 0 {
+		t.Errorf("the backlog ended without a trial; fallbacks: %v", e2e.Series(t, transitFallbacks, r.Nodes...))
+	}
+	r.verify()
+}
+
 // transitClients runs Java and librdkafka, with and without transactions, beside franz-go while the store fails in every
 // way and a node is killed. Their own traffic is too little for a node to use the store.
 func transitClients(t *testing.T, store transitStore, mode string) {
