@@ -1,6 +1,7 @@
 package api
 
 import (
+	"math"
 	"time"
 
 	"chronik/protocol/batch"
@@ -12,7 +13,7 @@ import (
 // batches carry 160 KB/s to a partition, and the records of a backlog expire.
 //
 // Requests do not show whether a producer has a backlog. So a slow connection gets a trial now and then: its partitions commit
-// fast, as in the mode one. The trial lasts for as long as the producer sends more than twice its previous rate.
+// fast, as in the mode one. The trial continues while the producer sends over twice its recent peak rate, up to a time limit.
 
 const (
 	// The rate is measured over backlogWindow. A gap of more than backlogGap shows that the producer has no backlog.
@@ -28,31 +29,32 @@ const (
 
 	// Rates are in bytes per second. Below minBacklogRate, a connection gets no trial.
 	minBacklogRate = 1 << 10
-	// Nor does it from safeRate to a partition on. Java's default buffer then drains in 4 s, and one of 1 GiB within about the
-	// delivery timeout.
+	// One that sends safeRate or more to each partition gets none either: Java's default buffer then drains in 4 s, and 1 GiB in
+	// about 2 minutes.
 	safeRate = 8 << 20
 	// A backlog usually begins with a surge, which gets a trial at once: a rate of minSurgeRate or more that exceeds the peak by half.
 	minSurgeRate = 24 << 10
-	// A transaction may time out before the next regular trial, so it gets one between these ages.
+	// A transaction may time out before the next regular trial, so a partition's oldest one gets a trial between these ages.
 	slowTransactionFrom, slowTransactionUntil = 3 * time.Second, 7 * time.Second
 
-	// peakDecay halves an old peak in 40 s.
-	peakDecay = 0.95
+	// The peak fades, since it may date from a time when commits were fast.
+	peakHalfLife = 40 * time.Second
 )
 
 // backlogTrial is a connection's state. Regular trials begin at multiples of config.BacklogTrialInterval on the wall clock, so
 // that the producers of a partition share their cost, and a producer speeds up on all nodes at once.
 type backlogTrial struct {
 	last   time.Duration // monotonic time of the last batch
-	period int64         // of the interval, at the last batch
+	period int64         // number of the interval in which the last batch arrived
 	window produceWindow
 
-	slow bool // the last window's rate allows a trial
+	rate float64 // of the last window, or 0 if that allows no trial
 	// peak is the highest rate of recent slow windows. A single window could be a lull.
-	peak float64
+	peak   float64
+	peakAt time.Duration
 
 	began, until time.Duration // of the trial; until is 0 without one
-	// backlogs counts the last trials in a row that outlasted a window. After such a trial, the next follows the first slow window.
+	// backlogs counts consecutive trials that lasted longer than a window. While it is positive, the first slow window starts a trial.
 	backlogs int
 }
 
@@ -87,14 +89,17 @@ func (t *backlogTrial) observe(b producedBatch) time.Duration {
 		t.backlogs = 0
 	}
 	if t.until > 0 || gap {
-		t.until, t.slow, t.window = 0, false, produceWindow{from: b.at}
+		t.until, t.rate, t.window = 0, 0, produceWindow{from: b.at}
 	}
 	surge := false
 	if b.first && b.at-t.window.from >= backlogWindow {
 		surge = t.closeWindow(b.at)
 	}
 	slowTransaction := b.transactionAge >= slowTransactionFrom && b.transactionAge < slowTransactionUntil
-	if t.slow && (regular || surge || slowTransaction || t.backlogs > 0) {
+	if t.rate > 0 && (regular || surge || slowTransaction || t.backlogs > 0) {
+		if slowTransaction { // it cannot wait for the peak to fade
+			t.peak = t.rate
+		}
 		t.began, t.until = b.at, b.at+trialStep
 		return trialStep
 	}
@@ -113,13 +118,14 @@ func (t *backlogTrial) closeWindow(now time.Duration) (surge bool) {
 	rate := float64(w.bytes) / (now - w.from).Seconds()
 	// A partition with a backlog has a batch in every request, so it gets the mean batch size for each.
 	partitionRate := rate * float64(w.requests) / float64(w.batches)
-	t.slow = rate >= minBacklogRate && partitionRate < safeRate
-	if !t.slow {
+	if rate < minBacklogRate || partitionRate >= safeRate {
+		t.rate = 0
 		return false
 	}
-	surge = rate >= minSurgeRate && rate > 1.5*t.peak
-	t.peak = max(rate, t.peak*peakDecay)
-	return surge
+	faded := t.peak * math.Exp2(-float64(now-t.peakAt)/float64(peakHalfLife))
+	t.rate, t.peakAt = rate, now
+	t.peak = max(rate, faded)
+	return rate >= minSurgeRate && rate > 1.5*faded
 }
 
 // slowProducer is the state of a connection that has written to a topic in the mode all. From then on all its batches count,

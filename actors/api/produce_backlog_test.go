@@ -131,23 +131,34 @@ func burstInput(rate int) func(time.Duration) int {
 	}
 }
 
+// twoBursts offers 20 MB at once, and again after five minutes.
+func twoBursts(now time.Duration) int {
+	if now < time.Second {
+		return 20e6
+	}
+	return burstInput(0)(now)
+}
+
 func TestTrialsEndBacklogs(t *testing.T) {
 	const java = 16 << 10
 	for name, c := range map[string]struct {
 		producer modelProducer
 		within   time.Duration
 	}{
-		"a burst":                      {modelProducer{inFlight: 5, batchBytes: java, input: burstInput(0)}, 8 * time.Second},
-		"a burst near the ceiling":     {modelProducer{inFlight: 5, batchBytes: java, input: burstInput(120e3)}, 57 * time.Second},
-		"a distant producer":           {modelProducer{inFlight: 5, batchBytes: java, roundTrip: 80 * time.Millisecond, input: burstInput(50e3)}, 35 * time.Second},
-		"one request in flight":        {modelProducer{inFlight: 1, batchBytes: java, input: burstInput(10e3)}, 20 * time.Second},
-		"a little too much":            {modelProducer{inFlight: 5, batchBytes: java, input: steadyInput(200e3)}, 20 * time.Second},
-		"far too much":                 {modelProducer{inFlight: 5, batchBytes: java, input: steadyInput(5e6)}, 8 * time.Second},
-		"large batches":                {modelProducer{inFlight: 5, batchBytes: 128 << 10, input: steadyInput(5e6)}, 8 * time.Second},
-		"a first transaction":          {modelProducer{inFlight: 5, batchBytes: java, transactional: true, input: burstInput(0)}, 8 * time.Second},
-		"a larger transaction":         {modelProducer{inFlight: 5, batchBytes: java, transactional: true, input: burstInput(140e3)}, 9 * time.Second},
-		"transactions after an outage": {modelProducer{inFlight: 5, batchBytes: java, transactional: true, storeFrom: 7 * time.Minute, input: steadyInput(2e6)}, 9 * time.Second},
-		"well compressed batches":      {modelProducer{inFlight: 5, batchBytes: 800, input: steadyInput(50e3)}, 57 * time.Second},
+		"a burst":                  {modelProducer{inFlight: 5, batchBytes: java, input: burstInput(0)}, 8 * time.Second},
+		"a burst near the ceiling": {modelProducer{inFlight: 5, batchBytes: java, input: burstInput(120e3)}, 57 * time.Second},
+		"a distant producer":       {modelProducer{inFlight: 5, batchBytes: java, roundTrip: 80 * time.Millisecond, input: burstInput(50e3)}, 35 * time.Second},
+		"one request in flight":    {modelProducer{inFlight: 1, batchBytes: java, input: burstInput(10e3)}, 20 * time.Second},
+		"a little too much":        {modelProducer{inFlight: 5, batchBytes: java, input: steadyInput(200e3)}, 20 * time.Second},
+		"far too much":             {modelProducer{inFlight: 5, batchBytes: java, input: steadyInput(5e6)}, 8 * time.Second},
+		"large batches":            {modelProducer{inFlight: 5, batchBytes: 128 << 10, input: steadyInput(5e6)}, 8 * time.Second},
+		"a first transaction":      {modelProducer{inFlight: 5, batchBytes: java, transactional: true, input: burstInput(0)}, 8 * time.Second},
+		"a larger transaction":     {modelProducer{inFlight: 5, batchBytes: java, transactional: true, input: burstInput(140e3)}, 9 * time.Second},
+		"transactions after an outage": {modelProducer{inFlight: 5, batchBytes: java, transactional: true, storeFrom: 7 * time.Minute,
+			roundTrip: 10 * time.Millisecond, input: steadyInput(4.4e6)}, 9 * time.Second},
+		"a burst long after an outage": {modelProducer{inFlight: 5, batchBytes: java, storeFrom: time.Minute, roundTrip: 10 * time.Millisecond,
+			input: twoBursts}, 15 * time.Second},
+		"well compressed batches": {modelProducer{inFlight: 5, batchBytes: 800, input: steadyInput(50e3)}, 57 * time.Second},
 	} {
 		for seed := range uint64(8) {
 			if got := c.producer.run(seed); got.longestWait > c.within || got.backlog > 2e7 {
@@ -180,7 +191,7 @@ func TestTrialsCostLittleWithoutABacklog(t *testing.T) {
 	}
 }
 
-// TestTrialEnds: its reference rate may have been too low.
+// TestTrialEnds checks the time limit, which ends a trial whose peak was too low.
 func TestTrialEnds(t *testing.T) {
 	trial := backlogTrial{peak: minBacklogRate, until: trialStep}
 	now := time.Duration(0)

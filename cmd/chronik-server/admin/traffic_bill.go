@@ -190,7 +190,7 @@ func (b *bill) saving(setting string, s savingSum) Saving {
 // warnings names the settings that do not have their effect. stored is the rate through the store.
 func (b *bill) warnings(stored float64) []string {
 	warnings := []string{}
-	// A trial for backlogs sends a quarter of a short sample directly.
+	// A backlog trial can send a quarter of a short sample directly, so warn only above a third.
 	if missed := b.saving("", b.missed); missed.Rate > stored/2 {
 		warnings = append(warnings, fmt.Sprintf("%.1f MiB/s go directly although %s is set, mostly of %s; if that lasts, `cluster doctor` "+
 			"shows why", missed.Rate/(1<<20), config.ObjectStoreReplication, strings.Join(missed.Topics, ", ")))
@@ -238,7 +238,8 @@ func (b *bill) fill(t *Traffic, top int) {
 		fmt.Sprintf("Dollars are computed, not billed: the last %v, extrapolated to 30 days, at $%v per GB.", t.Interval, b.price),
 		fmt.Sprintf("~ marks an estimate, which assumes that clients are spread evenly: %v in %v of the bytes of unknown racks cross. "+
 			"client.racks makes a client's rack known.", b.racks-1, b.racks),
-		"Savings are for all topics together, after the store's requests at S3's list prices; choose one or all. Internal topics, partitions " +
+		"Savings are for all topics together, after the store's requests at S3's list prices. The two modes are alternatives. " +
+			"Internal topics, partitions " +
 			"below 16 KiB/s or above 25 MB/s, and nodes that would store less than 2 MiB/s stay direct. Small nodes may " +
 			"lack the memory to save all of it.",
 	}
