@@ -19,12 +19,12 @@ const chartFile = "comparison.svg"
 
 // chartPanels are the lines of benchmarks.md that the README's chart shows, from left to right in two columns.
 var chartPanels = []struct{ title, unit, row, line string }{
-	{"Producing to three replicas", "MB/s", "cluster", "64 KB batches, MB/s"},
+	{"Producing 64 KB batches to three replicas", "MB/s", "cluster", "64 KB batches, MB/s"},
 	{"Median produce latency at 8 MB/s, three replicas", "ms", "cluster-latency", figureP50},
-	{"Consuming recent records, one node", "MB/s", "recent-read", figureRate},
-	{"Write outage if a leader freezes, default timeouts", "s", "failover", figureFrozen},
-	{"Consuming from disk, one node", "MB/s", "consume", "all partitions, uncached, MB/s"},
-	{"Memory of an idle node; Kafka has a 1 GB heap", "MB", "failover", figureIdleMemory},
+	{"Replaying from disk, one node", "MB/s", "old-read", allUncached + ", " + figureRate},
+	{"p99 produce latency at 8 MB/s, three replicas", "ms", "cluster-latency", figureP99},
+	{"Replaying before Chronik has defragmented", "MB/s", "consume", allUncached + ", " + figureRate},
+	{"Median latency of one synchronous producer, one node", "ms", "latency", figureP50},
 }
 
 // The chart has its own background, so that it is legible on dark pages.
@@ -90,7 +90,7 @@ func TestChart(t *testing.T) {
 	if svg, err := drawChart(t, page); err != nil || svg != e2e.ReadText(t, e2e.ManualPage(chartFile)) {
 		t.Errorf("%s does not show the figures of benchmarks.md; run task bench (error: %v)", chartFile, err)
 	}
-	before, section, after := cutSection(t, page, "failover")
+	before, section, after := cutSection(t, page, "latency")
 	if _, err := drawChart(t, before+section+"on another machine\n"+after); err == nil {
 		t.Error("figures of two machines were drawn together")
 	}
