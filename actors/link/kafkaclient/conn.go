@@ -23,7 +23,7 @@ type conn struct {
 	to     Target
 	lane   int
 	// pinged is set for a ping, whose session ends with its first response or error.
-	pinged func()
+	pinged func(error)
 
 	waiting    []*call
 	session    *session
@@ -108,7 +108,7 @@ func (c *conn) flush() {
 // sessionFailed closes the session. While still connecting, it tries the next address; otherwise it fails all requests.
 func (c *conn) sessionFailed(err error) {
 	if c.pinged != nil {
-		c.pinged()
+		c.pinged(err)
 		return
 	}
 	written := c.endSession()

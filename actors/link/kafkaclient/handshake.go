@@ -32,7 +32,7 @@ func handshake(s *session) {
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "chronik", version.Number
 	step(s, req, apiVersionsVersion, func(resp *kmsg.ApiVersionsResponse) {
 		if s.conn.pinged != nil {
-			s.conn.pinged()
+			s.conn.pinged(nil)
 			return
 		}
 		if resp.ErrorCode != 0 {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -31,6 +32,7 @@ type rig struct {
 	host    string             // of broker 1
 	brokers map[string][]int32 // if set, those that each address lists; broker N is at "bN:1"
 	frozen  string             // an address that accepts connections, and never responds
+	noRoute string             // an address whose dials fail at once
 	dials   int
 	sockets []*fakeSocket
 	seen    []kmsg.Request
@@ -93,6 +95,10 @@ func (r *rig) hangUp() {
 
 func (r *rig) Dial(addr string, _ time.Duration, done func(env.Socket, error)) {
 	r.dials++
+	if addr == r.noRoute {
+		done(nil, syscall.EHOSTUNREACH)
+		return
+	}
 	if r.ids[addr] == "" {
 		done(nil, errors.New("connection refused"))
 		return

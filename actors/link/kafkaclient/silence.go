@@ -5,13 +5,15 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/actors/env"
 )
 
 const (
 	// suspectAfter is how long a session may wait without receiving a byte before its broker is pinged.
 	suspectAfter = time.Second
 	pingTimeout  = 2 * time.Second
-	maxWitnesses = 3
+	maxAsked     = 3 // other brokers, about a silent one
 )
 
 // examination finds out whether the broker of a silent session has stopped without closing its connections. That is so only
@@ -45,12 +47,12 @@ func (e *examination) stillSilent() bool {
 	return !s.closed && len(s.inflight) > 0 && s.heardAt == e.heardAt && s.socket.Received() == s.heard
 }
 
-// ping sends ApiVersions, which needs no login, on a new connection. Without a response or a refusal, it calls askWitnesses.
+// ping sends ApiVersions, which needs no login, on a new connection. Without a response or a refusal, it calls askOthers.
 func (e *examination) ping() {
 	c, addr := e.suspect.client, e.suspect.addr
 	to, responded := address(addr), false
-	ping := &conn{client: c, to: to, lane: e.lane, untried: []string{addr}, pinged: func() {
-		responded = true
+	ping := &conn{client: c, to: to, lane: e.lane, untried: []string{addr}, pinged: func(err error) {
+		responded = !env.NoRoute(err)
 		c.Disconnect(to, e.lane)
 	}}
 	c.conns = append(c.conns, ping)
@@ -62,29 +64,29 @@ func (e *examination) ping() {
 			delete(c.examining, addr)
 			return
 		}
-		e.askWitnesses()
+		e.askOthers()
 	})
 }
 
-// askWitnesses asks a few other brokers for their metadata. The first response decides.
-func (e *examination) askWitnesses() {
+// askOthers asks a few other brokers for their metadata. The first response decides.
+func (e *examination) askOthers() {
 	c, addr := e.suspect.client, e.suspect.addr
-	witnesses := slices.DeleteFunc(c.addresses(), func(a string) bool { return a == addr })
-	c.rand.Shuffle(len(witnesses), func(i, j int) { witnesses[i], witnesses[j] = witnesses[j], witnesses[i] })
-	witnesses = witnesses[:min(len(witnesses), maxWitnesses)]
-	left := len(witnesses)
+	others := slices.DeleteFunc(c.addresses(), func(a string) bool { return a == addr })
+	c.rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	others = others[:min(len(others), maxAsked)]
+	left := len(others)
 	if left == 0 {
 		delete(c.examining, addr)
 	}
-	for _, witness := range witnesses {
-		req := Request{To: address(witness), Lane: e.lane, Body: metadataRequest([]string{})}
+	for _, other := range others {
+		req := Request{To: address(other), Lane: e.lane, Body: metadataRequest([]string{})}
 		Exchange(c, req, func(m *kmsg.MetadataResponse, err error) {
 			left--
 			answered := err == nil && len(m.Brokers) > 0
 			if !answered && left > 0 {
 				return
 			}
-			for _, w := range witnesses {
+			for _, w := range others {
 				c.Disconnect(address(w), e.lane)
 			}
 			delete(c.examining, addr)

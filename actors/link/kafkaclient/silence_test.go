@@ -28,17 +28,21 @@ func (r *rig) unlistFirst() {
 }
 
 func TestOnlyABrokerThatIsDownLosesItsConnections(t *testing.T) {
-	for name, test := range map[string]struct{ silent, unlisted bool }{
+	for name, test := range map[string]struct{ silent, noRoute, unlisted bool }{
 		"slow request":            {},
 		"overloaded":              {silent: true},
 		"cut off from the others": {unlisted: true},
 		"frozen":                  {silent: true, unlisted: true},
+		"vanished":                {silent: true, noRoute: true, unlisted: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newTrio(t)
 			r.answer = func(resp kmsg.Response) bool { return resp.Key() != kmsg.Fetch.Int16() }
 			if test.silent {
 				r.frozen = "b1:1"
+			}
+			if test.noRoute {
+				r.noRoute = "b1:1"
 			}
 			if test.unlisted {
 				r.unlistFirst()

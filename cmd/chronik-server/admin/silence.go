@@ -2,19 +2,19 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"math/rand/v2"
 	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
+
+	"chronik/actors/env"
 )
 
 const (
@@ -24,7 +24,7 @@ const (
 	// pingLifetime is how long a ping stays open. A late response still shows that the node is up, and a node logs an
 	// unfinished TLS handshake as a failed login.
 	pingLifetime = 10 * time.Second
-	maxWitnesses = 3
+	maxAsked     = 3 // other nodes, about a silent one
 )
 
 // silenceError is the timeout of a dial to a node that is down. Its value is the address.
@@ -40,7 +40,8 @@ type dialFunc = func(ctx context.Context, network, address string) (net.Conn, er
 
 // silenceWatch ends the connections to a node that has stopped without closing them, so that requests are retried elsewhere
 // long before their timeouts. A node counts as down only if it ignores a ping on a new connection, and another node no
-// longer lists it. A slow request, a throttled client or an overloaded node therefore keeps its connection.
+// longer lists it. A slow request, a throttled client or an overloaded node therefore keeps its connection. The exception
+// is a bootstrap address that no node advertises; see omits.
 type silenceWatch struct {
 	dial   dialFunc
 	client *kgo.Client  // the client that Open returned; its clones share the watch
@@ -175,7 +176,8 @@ func (w *silenceWatch) examine(a *watchedAddress) {
 	responses := make(chan struct{}, 1)
 	for down := false; w.keepExamining(ctx, a, down); {
 		next := time.Now().Add(pingTimeout)
-		switch silent := w.ignoresPing(ctx, a.address, responses); {
+		silent := w.ignoresPing(ctx, a.address, responses)
+		switch {
 		case silent && !down:
 			down = w.reportedDown(ctx, a.address) && a.blocked.Load() > 0
 			if down {
@@ -213,7 +215,7 @@ func (w *silenceWatch) ignoresPing(ctx context.Context, address string, response
 		began := time.Now()
 		err := w.ping(ctx, address)
 		// A later error may be a timeout, ours or a proxy's.
-		refused := time.Since(began) < pingTimeout && !errors.Is(err, syscall.EHOSTUNREACH)
+		refused := time.Since(began) < pingTimeout && !env.NoRoute(err)
 		if err == nil || refused {
 			select {
 			case responses <- struct{}{}:
@@ -249,12 +251,12 @@ func (w *silenceWatch) ping(ctx context.Context, address string) error {
 
 // reportedDown asks a few other nodes, and reports whether the first that answers lists the node at an address as down.
 func (w *silenceWatch) reportedDown(ctx context.Context, address string) bool {
-	witnesses := w.witnesses(address)
-	if len(witnesses) == 0 {
+	others := w.others(address)
+	if len(others) == 0 {
 		return false
 	}
 	// Use a separate client, since canceling a request closes its connection.
-	probe, err := kgo.NewClient(kgo.SeedBrokers(witnesses...), kgo.Dialer(w.dial), kgo.DisableClientMetrics(),
+	probe, err := kgo.NewClient(kgo.SeedBrokers(others...), kgo.Dialer(w.dial), kgo.DisableClientMetrics(),
 		kgo.ClientID(w.client.OptValue(kgo.ClientID).(string)), kgo.SASL(w.client.OptValue(kgo.SASL).([]sasl.Mechanism)...))
 	if err != nil {
 		return false
@@ -273,7 +275,7 @@ func (w *silenceWatch) reportedDown(ctx context.Context, address string) bool {
 	return first.Load() != nil && w.omits(first.Load(), address)
 }
 
-func (w *silenceWatch) witnesses(suspect string) []string {
+func (w *silenceWatch) others(suspect string) []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	all := slices.AppendSeq(slices.Clone(w.seeds), maps.Keys(w.advertised))
@@ -283,7 +285,7 @@ func (w *silenceWatch) witnesses(suspect string) []string {
 		return address == suspect || (known != nil && known.up.Err() != nil)
 	})
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-	return all[:min(len(all), maxWitnesses)]
+	return all[:min(len(all), maxAsked)]
 }
 
 // omits reports whether a response leaves out the node at an address. A bootstrap server may be another name of any node, so

@@ -7,6 +7,7 @@ import (
 	"context"
 	"net"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,6 +20,7 @@ import (
 type silentPair struct {
 	second   atomic.Pointer[fakeNode] // serves new connections
 	unlisted atomic.Bool              // node 2 is missing from the metadata
+	noRoute  atomic.Bool              // dials of node 2 fail at once
 }
 
 func (p *silentPair) setDelays(ping, request time.Duration) {
@@ -42,6 +44,9 @@ func (p *silentPair) list(resp kmsg.Response) {
 func (p *silentPair) open(t *testing.T, seed string) *Client {
 	c, kafka, err := Open(kgo.SeedBrokers(seed), kgo.DisableClientMetrics(), kgo.MetadataMinAge(retryInterval),
 		kgo.Dialer(func(_ context.Context, _, addr string) (net.Conn, error) {
+			if addr != "n:1" && p.noRoute.Load() {
+				return nil, syscall.ENETUNREACH
+			}
 			client, server := net.Pipe()
 			node := *p.second.Load()
 			if addr == "n:1" {
@@ -63,13 +68,14 @@ func (p *silentPair) open(t *testing.T, seed string) *Client {
 func TestOnlyANodeThatIsDownLosesItsConnections(t *testing.T) {
 	const slow = 9 * time.Second
 	for name, test := range map[string]struct {
-		ping           time.Duration
-		unlisted, down bool
+		ping                    time.Duration
+		noRoute, unlisted, down bool
 	}{
 		"slow request":                {},
 		"overloaded":                  {ping: slow},
 		"cut off from the other node": {unlisted: true},
 		"frozen":                      {ping: time.Hour, unlisted: true, down: true},
+		"vanished":                    {noRoute: true, unlisted: true, down: true},
 	} {
 		for _, seed := range []string{"n:2", "alias:2"} {
 			t.Run(name+" at "+seed, func(t *testing.T) {
@@ -79,12 +85,14 @@ func TestOnlyANodeThatIsDownLosesItsConnections(t *testing.T) {
 					c := p.open(t, seed)
 					p.setDelays(test.ping, slow)
 					p.unlisted.Store(test.unlisted)
+					p.noRoute.Store(test.noRoute)
 					began := time.Now()
 					_, err := kmsg.NewPtrListGroupsRequest().RequestWith(t.Context(), c.Seed())
 					if took := time.Since(began); (err != nil) != test.down || (took < slow/2) != test.down {
 						t.Fatalf("after %v: %v", took, err)
 					}
 					p.setDelays(0, 0)
+					p.noRoute.Store(false)
 					<-time.After(2 * pingTimeout)
 					if _, err := identify(t.Context(), c.Seed()); err != nil {
 						t.Error("after the node has recovered:", err)

@@ -4,6 +4,8 @@ package links
 
 import (
 	"fmt"
+	"io"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -15,20 +17,22 @@ import (
 	"chronik/cmd/internal/e2e"
 )
 
-// recoveryLimit is how long links and commands may wait for a node that has stopped without closing its connections.
+// recoveryLimit is how long links, commands and the REST proxy may wait for a node that has stopped without closing its connections.
 const recoveryLimit = 10 * time.Second
 
-// The frozen node leads the partition, and is the first bootstrap server of the link and of the running consumer.
+// The frozen node leads the partitions, and is the first bootstrap server of the link and of the running consumer.
 func TestLinksAndCommandsLeaveFrozenNode(t *testing.T) {
 	suite.Require(t, suite.Extended)
 	suite.Alone(t)
-	cluster := e2e.StartCluster(t, 3, "--config", chronikConfig(t))
+	cluster := e2e.StartCluster(t, 3, "--rest-proxy", "--config", chronikConfig(t))
 	source := e2e.CommandLine{T: t, Addrs: cluster.Addrs()}
 	living := e2e.CommandLine{T: t, Addrs: cluster.Addrs()[1:2]}
 	target := e2e.CommandLine{T: t, Addrs: []string{e2e.StartStandalone(t).Addr}}
 	source.Run("topic create t --partitions 1")
 	source.Pipe("before\n", "topic produce t")
+	source.Run("topic create posted --partitions 1")
 	source.Run("cluster transfer-leader t-0 1")
+	source.Run("cluster transfer-leader posted-0 1")
 	if r := target.Try("", "link create l --source", cluster.Bootstrap()); r.Code != 0 {
 		t.Fatalf("%+v", r)
 	}
@@ -64,6 +68,19 @@ func TestLinksAndCommandsLeaveFrozenNode(t *testing.T) {
 			return nil
 		})
 	}
+	inTime("REST proxy", func() error {
+		resp, err := http.Post("http://"+cluster.Nodes[1].MetricsAddr()+"/rest/topics/posted", "application/vnd.kafka.json.v2+json",
+			strings.NewReader(`{"records":[{"value":1}]}`))
+		if err != nil {
+			return err
+		}
+		defer func() { _ = resp.Body.Close() }()
+		body, err := io.ReadAll(resp.Body)
+		if !strings.Contains(string(body), `"offset":0`) {
+			return fmt.Errorf("%s: %s", resp.Status, body)
+		}
+		return err
+	})
 	for _, p := range readers {
 		inTime(p.Name, func() error {
 			_, err := p.Await("after", time.Minute)
