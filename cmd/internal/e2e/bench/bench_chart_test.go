@@ -21,9 +21,9 @@ const chartFile = "comparison.svg"
 var chartPanels = []struct{ title, unit, row, line string }{
 	{"Producing 64 KB batches to three replicas", "MB/s", "cluster", "64 KB batches, MB/s"},
 	{"Median produce latency at 8 MB/s, three replicas", "ms", "cluster-latency", figureP50},
-	{"Replaying from disk, one node", "MB/s", "old-read", allUncached + ", " + figureRate},
+	{"Repeated replay from disk, one node", "MB/s", "old-read", allUncached + ", " + figureRate},
 	{"p99 produce latency at 8 MB/s, three replicas", "ms", "cluster-latency", figureP99},
-	{"Replaying before Chronik has defragmented", "MB/s", "consume", allUncached + ", " + figureRate},
+	{"First replay, before Chronik has defragmented", "MB/s", "consume", allUncached + ", " + figureRate},
 	{"Median latency of one synchronous producer, one node", "ms", "latency", figureP50},
 }
 

@@ -256,7 +256,7 @@ func (e experiment) report(t *testing.T, all samples, publish bool) string {
 		file := e2e.ManualPage("internals/benchmarks.md")
 		before, _, after := cutSection(t, e2e.ReadText(t, file), e.name)
 		setup := measuredSetup(t)
-		if strings.Contains(before, "\n"+machine(t)+".\n") { // the page names its usual machine once
+		if strings.Contains(before, "any machine other than\n"+machine(t)+".\n") { // the page names its usual machine once
 			setup = strings.TrimSuffix(setup, " on "+machine(t))
 		}
 		if err := os.WriteFile(file, []byte(before+e.section(results, setup)+after), 0o644); err != nil {
