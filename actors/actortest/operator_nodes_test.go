@@ -136,6 +136,22 @@ func (c *Cluster) addBroker() *Node {
 	return n
 }
 
+// wouldAgree reports whether a line in one more file would make it the cluster's setting: a second broker has it, and
+// all others follow. That is a completed rolling change, not a mistake.
+func (s *site) wouldAgree(n *Node, line [2]string) (agree bool) {
+	for _, other := range s.c.brokers() {
+		_, follows := s.Newest().Nodes[kafka.NodeID(other.ID)].Followed.Decode()[line[0]]
+		switch {
+		case other == n, follows:
+		case other.Settings.Kafka[line[0]] == line[1]:
+			agree = true
+		default:
+			return false
+		}
+	}
+	return agree
+}
+
 // changeFile leaves at least one broker with the common file. The difference lasts until the operator asks doctor.
 func (o *operator) changeFile() bool {
 	s := o.owner()
@@ -144,6 +160,9 @@ func (o *operator) changeFile() bool {
 		return false
 	}
 	n, line := oneOf(o.rand, common...), oneOf(o.rand, strayFiles...)
+	if s.wouldAgree(n, line) {
+		return false
+	}
 	o.t.Logf("    node %d: %q", n.ID, line)
 	n.Crash()
 	delete(n.Settings.Kafka, line[0])

@@ -13,7 +13,6 @@ import (
 	"testing/cryptotest"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"chronik/actors/actortest/suite"
@@ -184,14 +183,12 @@ type flushEnds map[string]bool
 
 func watchFlushes(w *World) flushEnds {
 	ends := flushEnds{}
-	w.AfterStep = func() {
-		for _, box := range w.runnable {
-			for _, m := range box.user {
-				if write, ok := actor.UnwrapEnvelopeMessage(m).(*message.WriteSegment); ok {
-					ends.add(write)
-				}
-			}
+	// This hook sees every message. After a step, a nested one may have taken a write from its mailbox.
+	w.latency = func(m any) time.Duration {
+		if write, ok := m.(*message.WriteSegment); ok {
+			ends.add(write)
 		}
+		return 0
 	}
 	return ends
 }
