@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"syscall"
@@ -22,6 +23,7 @@ import (
 	"chronik/protocol/kafka"
 	"chronik/wal"
 	"chronik/wal/verify"
+	"chronik/wal/vfs/memfs"
 )
 
 // newRepairScript returns a running node with an empty topic t. Unless it flushes, records stay in the log.
@@ -297,6 +299,30 @@ func TestRepairKeepsKeysDeleted(t *testing.T) {
 			t.Fatalf("tombstone lost: %v, restored: %v\n%s", tombstoneLost, deleted, plan.Report())
 		}
 	}
+}
+
+// The refused start creates the outdated manifest's last segment, which compaction has merged into the first.
+func TestRepairReadsMergedSegmentBeyondOutdatedManifest(t *testing.T) {
+	const manifest = "data/segments/2/manifest"
+	r := newRepairScript(t, true, map[string]string{"cleanup.policy": "compact", "segment.ms": "300", "min.cleanable.dirty.ratio": "0"})
+	var older *memfs.Mem
+	for i, key := range []string{"a", "b", "c", "c", "d", "e"} {
+		r.send(key, fmt.Sprint(i), nil)
+		r.c.RunFor(100 * time.Millisecond)
+		if i == 1 {
+			older = r.n.Disk.Kill()
+		}
+		r.c.RunFor(2 * time.Second)
+	}
+	r.n.CrashKeeping(1)
+	r.remove("data/wal", "data/segments/journal")
+	r.rewrite(older, manifest, 0, 0)
+	for _, name := range older.Names() {
+		if _, err := r.n.Disk.Stat(name); err != nil && strings.HasSuffix(name, ".log") && path.Dir(name) == path.Dir(manifest) {
+			r.must(wal.ReplaceFile(r.n.Disk, path.Dir(name), path.Base(name), nil))
+		}
+	}
+	r.wantValues("t", "0134", r.repairAndStart()) // the last record was only in the log
 }
 
 func TestRepairOnFullDisk(t *testing.T) {

@@ -95,6 +95,10 @@ func (r *Replica) Collect() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	// A start creates the last segment of an outdated manifest. That empty file must not cut short a merged segment.
+	guessed = slices.DeleteFunc(guessed, func(g segment.SegmentInfo) bool {
+		return g.Bytes == 0 && slices.ContainsFunc(st.Segments, func(x segment.SegmentInfo) bool { return x.File() == g.File() })
+	})
 	for i := range guessed {
 		g := &guessed[i]
 		if later := slices.IndexFunc(guessed, func(x segment.SegmentInfo) bool { return x.Base > g.Base }); later >= 0 {
