@@ -22,6 +22,8 @@ type routes struct {
 	seeds  []string
 	failed map[int32]failedAddress // by node; an entry lasts until a connection succeeds
 	watch  *silenceWatch           // nil unless the client is from Open
+
+	changeLostAt time.Time // when the response to a change was last lost; zero: never
 }
 
 type failedAddress struct {
@@ -29,7 +31,8 @@ type failedAddress struct {
 	cause   error
 }
 
-// Open returns a Client that supports ExplainAddresses and leaves silent nodes, and its Kafka client, which the caller closes.
+// Open returns a Client that supports ExplainAddresses and ExplainLostChange, and leaves silent nodes. The caller closes its
+// Kafka client.
 func Open(opts ...kgo.Opt) (*Client, *kgo.Client, error) {
 	r := &routes{failed: map[int32]failedAddress{}}
 	kafka, watch, err := openWatched(append(slices.Clip(opts), kgo.WithHooks(r)))

@@ -185,7 +185,11 @@ func (s *Console) serveAPI(w http.ResponseWriter, r *http.Request, rt *route) {
 		writeError(w, err)
 		return
 	}
+	began := time.Now()
 	out, err := rt.handle(c)
+	if c.admin != nil && r.Method != http.MethodGet {
+		err = c.admin.ExplainLostChange(err, began)
+	}
 	if err != nil && c.admin != nil && statusOf(err) == http.StatusServiceUnavailable {
 		err = c.admin.ExplainAddresses(err)
 	}

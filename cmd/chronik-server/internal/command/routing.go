@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/term"
@@ -23,7 +24,8 @@ func (r *Run) PreferQuorum(client *admin.Client, seeds string) error {
 	return nil
 }
 
-// WatchAddresses makes the command's error name the advertised addresses at which a client has failed.
+// WatchAddresses makes the command's error name the advertised addresses at which a client has failed, and warn
+// of a change whose response it has lost.
 func (r *Run) WatchAddresses(client *admin.Client) { r.watched = append(r.watched, client) }
 
 func (r *Run) explainAddresses(err error) error {
@@ -35,7 +37,7 @@ func (r *Run) explainAddresses(err error) error {
 		return err
 	}
 	for _, client := range r.watched {
-		err = client.ExplainAddresses(err)
+		err = client.ExplainAddresses(client.ExplainLostChange(err, time.Time{}))
 	}
 	return err
 }

@@ -83,7 +83,7 @@ func (t *Tool) Run(ctx context.Context, args []string, in io.Reader, out, errOut
 	r := &run{ctx: ctx, in: in, out: bufio.NewWriter(out), errOut: errOut}
 	err := cmp.Or(r.execute(t, args), r.out.Flush())
 	if r.kafka != nil {
-		err = r.admin.ExplainAddresses(err)
+		err = r.admin.ExplainAddresses(r.admin.ExplainLostChange(err, time.Time{}))
 		r.kafka.Close()
 	}
 	_, usage := errors.AsType[*term.UsageError](err)

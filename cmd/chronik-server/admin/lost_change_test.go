@@ -1,0 +1,82 @@
+//go:build e2e
+
+package admin
+
+import (
+	"context"
+	bin "encoding/binary"
+	"errors"
+	"net"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// lossyConn times out instead of delivering the response to one request with the key in lose.
+type lossyConn struct {
+	net.Conn
+	lose   *atomic.Int32
+	doomed atomic.Bool
+}
+
+func (c *lossyConn) Write(b []byte) (int, error) {
+	if c.lose.CompareAndSwap(int32(bin.BigEndian.Uint16(b[4:])), -1) {
+		c.doomed.Store(true)
+	}
+	return c.Conn.Write(b)
+}
+
+func (c *lossyConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if c.doomed.Load() {
+		return 0, os.ErrDeadlineExceeded
+	}
+	return n, err
+}
+
+func TestRefusalAfterLostResponseWarnsOfTheChange(t *testing.T) {
+	r := newTopicRig(t, 1, nil)
+	var lose atomic.Int32
+	lose.Store(-1)
+	c, kafka, err := Open(kgo.SeedBrokers(r.cluster.Addrs()...), kgo.MetadataMinAge(retryInterval),
+		kgo.RetryBackoffFn(func(int) time.Duration { return time.Millisecond }),
+		kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
+			conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+			return &lossyConn{Conn: conn, lose: &lose}, err
+		}))
+	r.must(err)
+	defer kafka.Close()
+	create := func(name string) error {
+		_, err := c.Topics.Create(r.ctx, NewTopic{Name: name})
+		return err
+	}
+	for _, step := range []struct {
+		what    string
+		lose    kmsg.Key
+		run     func() error
+		refusal error
+		warns   bool
+	}{
+		{"create", kmsg.CreateTopics, func() error { return create("new") }, kerr.TopicAlreadyExists, true},
+		{"create again", -1, func() error { return create("new") }, kerr.TopicAlreadyExists, false},
+		{"grow", kmsg.CreatePartitions, func() error {
+			_, err := c.Topics.AddPartitions(r.ctx, "new", 1)
+			return err
+		}, kerr.InvalidPartitions, true},
+		{"delete", kmsg.DeleteTopics, func() error { return c.Topics.Delete(r.ctx, "new") }, ErrNotFound, true},
+		{"lose only a read", kmsg.Metadata, func() error { return c.Topics.Delete(r.ctx, "new") }, ErrNotFound, false},
+	} {
+		lose.Store(int32(step.lose))
+		began := time.Now()
+		err := c.ExplainLostChange(step.run(), began)
+		if !errors.Is(err, step.refusal) || strings.Contains(err.Error(), "may still have taken effect") != step.warns {
+			t.Errorf("%s: %v", step.what, err)
+		}
+	}
+}
