@@ -34,3 +34,13 @@ func TestHelpLeadsToEveryOption(t *testing.T) {
 		}
 	}
 }
+
+func TestHelpIsNoValueOfAnOption(t *testing.T) {
+	err := checkPlacement([]string{"--rack", "--help"})
+	if err == nil || !strings.Contains(err.Error(), config.FindOption("rack").Doc) {
+		t.Errorf("--rack --help: %v", err)
+	}
+	if err := checkPlacement([]string{"--rack", "a", "--help"}); err != nil {
+		t.Error(err)
+	}
+}

@@ -174,8 +174,12 @@ func (r *Run) CheckSeeds() error {
 		if cause := credentials.NotServing(ctx, r.Addresses()[0], errs[0]); cause != "" { // the client's error blames TLS
 			return fmt.Errorf("%s: cannot reach a cluster at %s: %s", r.seedsFrom, r.Seeds, cause)
 		}
+		advice := "use the Kafka address of a running node"
+		if errors.Is(errs[0], context.DeadlineExceeded) {
+			advice += fmt.Sprintf(", or wait longer than %v with --timeout", timeout)
+		}
 		return fmt.Errorf("%s: cannot reach a cluster at %s (%w); %s", r.seedsFrom, r.Seeds, errs[0],
-			cmp.Or(r.Credentials.Remedy(errs[0]), "use the Kafka address of a running node"))
+			cmp.Or(r.Credentials.Remedy(errs[0]), advice))
 	}
 	err := r.Client.UseSeeds(good...)
 	if err != nil {
