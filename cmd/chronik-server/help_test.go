@@ -36,9 +36,11 @@ func TestHelpLeadsToEveryOption(t *testing.T) {
 }
 
 func TestHelpIsNoValueOfAnOption(t *testing.T) {
-	err := checkPlacement([]string{"--rack", "--help"})
-	if err == nil || !strings.Contains(err.Error(), config.FindOption("rack").Doc) {
-		t.Errorf("--rack --help: %v", err)
+	for _, help := range []string{"--help", "-h"} {
+		err := checkPlacement([]string{"--rack", help})
+		if err == nil || !strings.Contains(err.Error(), config.FindOption("rack").Doc) {
+			t.Errorf("--rack %s: %v", help, err)
+		}
 	}
 	if err := checkPlacement([]string{"--rack", "a", "--help"}); err != nil {
 		t.Error(err)

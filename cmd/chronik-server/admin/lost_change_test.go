@@ -8,7 +8,6 @@ import (
 	"errors"
 	"net"
 	"os"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -16,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"chronik/protocol/extension"
 )
 
 // lossyConn times out instead of delivering the response to one request with the key in lose.
@@ -75,8 +76,23 @@ func TestRefusalAfterLostResponseWarnsOfTheChange(t *testing.T) {
 		lose.Store(int32(step.lose))
 		began := time.Now()
 		err := c.ExplainLostChange(step.run(), began)
-		if !errors.Is(err, step.refusal) || strings.Contains(err.Error(), "may still have taken effect") != step.warns {
+		if !errors.Is(err, step.refusal) || errors.Is(err, ErrLostChange) != step.warns {
 			t.Errorf("%s: %v", step.what, err)
+		}
+	}
+}
+
+func TestWhichRequestsMayChange(t *testing.T) {
+	for want, keys := range map[bool][]kmsg.Key{
+		true: {kmsg.OffsetCommit, kmsg.IncrementalAlterConfigs, kmsg.AlterConfigs, kmsg.AlterClientQuotas, kmsg.DeleteRecords,
+			kmsg.AlterShareGroupOffsets, kmsg.DeleteACLs, kmsg.CreateDelegationToken, kmsg.WriteTxnMarkers, extension.Shared.Key},
+		false: {kmsg.Metadata, kmsg.Fetch, kmsg.OffsetFetch, kmsg.ListOffsets, kmsg.DescribeConfigs, kmsg.SASLAuthenticate,
+			kmsg.ConsumerGroupHeartbeat, kmsg.InitProducerID, kmsg.Produce},
+	} {
+		for _, key := range keys {
+			if mayChange(key) != want {
+				t.Errorf("mayChange(%s) is %v", key.Name(), !want)
+			}
 		}
 	}
 }

@@ -124,6 +124,8 @@ func (c *Command) run(line *cli.Context, action func(*Run) error) error {
 		return fmt.Errorf("%w; check the cluster with %s", err, r.Suggest("cluster doctor"))
 	case r.seedsChecked && errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("%w; any change may still take effect; check the cluster with %s", err, r.Suggest("cluster doctor"))
+	case errors.Is(err, admin.ErrLostChange):
+		return fmt.Errorf("%w; check the result before you repeat the command", err)
 	case r.seedsChecked && closed: // franz-go suspects the credentials, which have worked
 		return fmt.Errorf("%w; the node has probably stopped, and any change may have taken effect; check the cluster with %s",
 			err, r.Suggest("cluster doctor"))
