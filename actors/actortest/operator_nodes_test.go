@@ -141,9 +141,10 @@ func (c *Cluster) addBroker() *Node {
 func (s *site) wouldAgree(n *Node, line [2]string) (agree bool) {
 	for _, other := range s.c.brokers() {
 		_, follows := s.Newest().Nodes[kafka.NodeID(other.ID)].Followed.Decode()[line[0]]
+		value, sets := other.Settings.Kafka[line[0]]
 		switch {
-		case other == n, follows:
-		case other.Settings.Kafka[line[0]] == line[1]:
+		case other == n, follows && !sets:
+		case value == line[1]:
 			agree = true
 		default:
 			return false

@@ -183,7 +183,7 @@ type flushEnds map[string]bool
 
 func watchFlushes(w *World) flushEnds {
 	ends := flushEnds{}
-	// This hook sees every message. After a step, a nested one may have taken a write from its mailbox.
+	// latency sees every message, including writes that a nested step handles at once.
 	w.latency = func(m any) time.Duration {
 		if write, ok := m.(*message.WriteSegment); ok {
 			ends.add(write)

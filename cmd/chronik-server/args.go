@@ -86,7 +86,7 @@ func (s *scan) option(args []string) (used int, err error) {
 			value = "true"
 		case len(args) < 2:
 			return 0, term.Usage("--%s requires a value: %s", name, o.Value)
-		case s.serves() && slices.Contains([]string{"--help", "-h"}, args[1]): // taking it for the value would start a broker
+		case s.serves() && slices.Contains([]string{"--help", "-help", "-h"}, args[1]): // taking it for the value would start a broker
 			return 0, term.Usage("--%s requires a value: %s\n  %s", name, o.Value, o.Doc)
 		default:
 			value, used = args[1], 1

@@ -1,10 +1,10 @@
 package admin
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"regexp"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,7 +14,7 @@ import (
 )
 
 // ErrLostChange is added to an error by ExplainLostChange.
-var ErrLostChange = errors.New("a node stopped responding, so a change may have taken effect")
+var ErrLostChange = errors.New("a request got no response, so a change may have taken effect")
 
 // routineAPIs matches the names of APIs that only read, or whose outcome producers and consumers settle themselves.
 var routineAPIs = regexp.MustCompile(`^(List|SASL|ApiVersions|Metadata|FindCoordinator|OffsetForLeaderEpoch|` +
@@ -25,25 +25,50 @@ func mayChange(key kmsg.Key) bool {
 	return key == extension.Shared.Key || !routineAPIs.MatchString(key.Name())
 }
 
-// OnBrokerE2E implements kgo.HookBrokerE2E. It notes a change that was sent, but lost its connection before the response.
-func (r *routes) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, exchange kgo.BrokerE2E) {
-	err := exchange.Err()
-	abandoned := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, kgo.ErrClientClosed)
-	if err == nil || abandoned || exchange.BytesWritten == 0 || !mayChange(kmsg.Key(key)) {
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.changeLostAt = time.Now()
+// sentChanges tracks the changes that a client and its clones have sent, and that have no response.
+type sentChanges struct {
+	mu       sync.Mutex
+	inFlight int
+	sentAt   time.Time // of the last change
+	lostAt   time.Time // when the wait for a response last failed
 }
 
-// ExplainLostChange adds ErrLostChange to err if the response to a change was lost at or after since. franz-go then repeats
-// the request, and err is only that of the repetition, such as "already exists" or "connection refused".
+// OnBrokerWrite implements kgo.HookBrokerWrite.
+func (s *sentChanges) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, written int, _, _ time.Duration, _ error) {
+	if written == 0 || !mayChange(kmsg.Key(key)) {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.inFlight++
+	s.sentAt = time.Now()
+}
+
+// OnBrokerE2E implements kgo.HookBrokerE2E. It runs once for each write, with the response or the failure.
+func (s *sentChanges) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, exchange kgo.BrokerE2E) {
+	if exchange.BytesWritten == 0 || !mayChange(kmsg.Key(key)) {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.inFlight--
+	if exchange.Err() != nil {
+		s.lostAt = time.Now()
+	}
+}
+
+// ExplainLostChange adds ErrLostChange to err if a change that was sent after since has no response. Either the caller has
+// stopped waiting, or franz-go has repeated the request, and err is only that of the repetition, such as "already exists".
 func (c *Client) ExplainLostChange(err error, since time.Time) error {
-	c.routes.mu.Lock()
-	defer c.routes.mu.Unlock()
-	lost := !c.routes.changeLostAt.IsZero() && !c.routes.changeLostAt.Before(since)
-	if err == nil || !lost || errors.Is(err, context.DeadlineExceeded) { // a timeout leaves the outcome open anyway
+	if err == nil || errors.Is(err, ErrLostChange) {
+		return err
+	}
+	s := &c.routes.changes
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	// A refusal is a response, so a request that is still in flight then belongs to another caller.
+	abandoned := s.inFlight > 0 && s.sentAt.After(since) && !isRefusal(err)
+	if !abandoned && !s.lostAt.After(since) {
 		return err
 	}
 	return fmt.Errorf("%w despite this error: %w", ErrLostChange, err)

@@ -3,9 +3,11 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	bin "encoding/binary"
 	"errors"
+	"io"
 	"net"
 	"os"
 	"sync/atomic"
@@ -19,11 +21,12 @@ import (
 	"chronik/protocol/extension"
 )
 
-// lossyConn times out instead of delivering the response to one request with the key in lose.
+// lossyConn calls instead in place of delivering the response to one request with the key in lose.
 type lossyConn struct {
 	net.Conn
-	lose   *atomic.Int32
-	doomed atomic.Bool
+	lose    *atomic.Int32
+	doomed  atomic.Bool
+	instead func(net.Conn) error
 }
 
 func (c *lossyConn) Write(b []byte) (int, error) {
@@ -36,23 +39,44 @@ func (c *lossyConn) Write(b []byte) (int, error) {
 func (c *lossyConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if c.doomed.Load() {
-		return 0, os.ErrDeadlineExceeded
+		return 0, c.instead(c.Conn)
 	}
 	return n, err
+}
+
+func (r *topicRig) openLossy(lose *atomic.Int32, instead func(net.Conn) error) *Client {
+	c, kafka, err := Open(kgo.SeedBrokers(r.cluster.Addrs()...), kgo.MetadataMinAge(retryInterval),
+		kgo.RetryBackoffFn(func(int) time.Duration { return time.Millisecond }),
+		kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
+			conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+			return &lossyConn{Conn: conn, lose: lose, instead: instead}, err
+		}))
+	r.must(err)
+	r.t.Cleanup(kafka.Close)
+	return c
+}
+
+func TestAbandonedRequestWarnsOfTheChange(t *testing.T) {
+	r := newTopicRig(t, 1, nil)
+	var lose atomic.Int32
+	lose.Store(int32(kmsg.CreateTopics))
+	ctx, interrupt := context.WithCancel(r.ctx)
+	defer interrupt()
+	c := r.openLossy(&lose, func(conn net.Conn) error {
+		interrupt()
+		_, err := io.Copy(io.Discard, conn) // until the client gives up
+		return cmp.Or(err, io.EOF)
+	})
+	_, err := c.Topics.Create(ctx, NewTopic{Name: "new"})
+	if err = c.ExplainLostChange(err, time.Time{}); !errors.Is(err, context.Canceled) || !errors.Is(err, ErrLostChange) {
+		t.Error(err)
+	}
 }
 
 func TestRefusalAfterLostResponseWarnsOfTheChange(t *testing.T) {
 	r := newTopicRig(t, 1, nil)
 	var lose atomic.Int32
-	lose.Store(-1)
-	c, kafka, err := Open(kgo.SeedBrokers(r.cluster.Addrs()...), kgo.MetadataMinAge(retryInterval),
-		kgo.RetryBackoffFn(func(int) time.Duration { return time.Millisecond }),
-		kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
-			conn, err := new(net.Dialer).DialContext(ctx, network, addr)
-			return &lossyConn{Conn: conn, lose: &lose}, err
-		}))
-	r.must(err)
-	defer kafka.Close()
+	c := r.openLossy(&lose, func(net.Conn) error { return os.ErrDeadlineExceeded })
 	create := func(name string) error {
 		_, err := c.Topics.Create(r.ctx, NewTopic{Name: name})
 		return err

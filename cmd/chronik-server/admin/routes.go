@@ -23,7 +23,7 @@ type routes struct {
 	failed map[int32]failedAddress // by node; an entry lasts until a connection succeeds
 	watch  *silenceWatch           // nil unless the client is from Open
 
-	changeLostAt time.Time // when the response to a change was last lost; zero: never
+	changes sentChanges // has its own mutex
 }
 
 type failedAddress struct {
@@ -35,7 +35,7 @@ type failedAddress struct {
 // Kafka client.
 func Open(opts ...kgo.Opt) (*Client, *kgo.Client, error) {
 	r := &routes{failed: map[int32]failedAddress{}}
-	kafka, watch, err := openWatched(append(slices.Clip(opts), kgo.WithHooks(r)))
+	kafka, watch, err := openWatched(append(slices.Clip(opts), kgo.WithHooks(r, &r.changes)))
 	if err != nil {
 		return nil, nil, err
 	}

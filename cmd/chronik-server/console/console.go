@@ -276,6 +276,9 @@ func describe(err error) string {
 		if schemaclient.Unavailable(err) {
 			return "the schema registry did not answer in time"
 		}
+		if errors.Is(err, admin.ErrLostChange) {
+			return "timed out; " + admin.ErrLostChange.Error()
+		}
 		return "timed out; a node may be down"
 	}
 	return err.Error()

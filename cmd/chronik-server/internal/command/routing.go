@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"chronik/cmd/chronik-server/admin"
 	"chronik/cmd/chronik-server/internal/term"
@@ -28,16 +27,19 @@ func (r *Run) PreferQuorum(client *admin.Client, seeds string) error {
 // of a change whose response it has lost.
 func (r *Run) WatchAddresses(client *admin.Client) { r.watched = append(r.watched, client) }
 
-func (r *Run) explainAddresses(err error) error {
+func (r *Run) explain(err error) error {
 	if _, usage := errors.AsType[*term.UsageError](err); usage {
 		return err
 	}
 	if exit, ok := errors.AsType[*term.ExitError](err); ok { // only its cause is printed
-		exit.Cause = r.explainAddresses(exit.Cause)
+		exit.Cause = r.explain(exit.Cause)
 		return err
 	}
 	for _, client := range r.watched {
-		err = client.ExplainAddresses(client.ExplainLostChange(err, time.Time{}))
+		if !r.CLI.Bool("dry-run") {
+			err = client.ExplainLostChange(err, r.checkedAt)
+		}
+		err = client.ExplainAddresses(err)
 	}
 	return err
 }

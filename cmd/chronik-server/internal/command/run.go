@@ -40,11 +40,12 @@ type Run struct {
 	Progress *term.StatusLine
 
 	command      *Command
-	seedsFrom    string   // the flag or file that gave Seeds
-	arguments    []string // the flags that lead another command to this cluster
-	seedsChecked bool     // CheckSeeds was successful
-	clusterID    string   // set by CheckSeeds
-	writeErr     error    // the first error of Print
+	seedsFrom    string    // the flag or file that gave Seeds
+	arguments    []string  // the flags that lead another command to this cluster
+	seedsChecked bool      // CheckSeeds was successful
+	clusterID    string    // set by CheckSeeds
+	checkedAt    time.Time // when CheckSeeds, which changes nothing, ended
+	writeErr     error     // the first error of Print
 
 	typed       []string // the flags on the command line
 	registryURL string   // set by Registry, for an outside one
@@ -109,7 +110,7 @@ func (c *Command) run(line *cli.Context, action func(*Run) error) error {
 		r.Client = client
 		r.WatchAddresses(client)
 	}
-	err = r.explainAddresses(action(r))
+	err = r.explain(action(r))
 	if !c.HTTP {
 		err = adviseUpgrade(err, func() (bool, error) { return Query(r, r.Client.Cluster.RunsChronik) })
 	}
@@ -118,14 +119,16 @@ func (c *Command) run(line *cli.Context, action func(*Run) error) error {
 	switch interrupted := err != nil && ctx.Err() != nil && !errors.Is(err, ErrInterrupted); {
 	case interrupted && c.AfterInterrupt != "":
 		return fmt.Errorf("%w; %s", ErrInterrupted, c.AfterInterrupt)
+	case interrupted && errors.Is(err, admin.ErrLostChange):
+		return fmt.Errorf("%w; %w", ErrInterrupted, admin.ErrLostChange)
 	case interrupted:
 		return ErrInterrupted
+	case errors.Is(err, admin.ErrLostChange):
+		return fmt.Errorf("%w; check the result before you repeat the command, and the cluster with %s", err, r.Suggest("cluster doctor"))
 	case r.seedsChecked && errors.Is(err, context.DeadlineExceeded) && r.CLI.Bool("dry-run"):
 		return fmt.Errorf("%w; check the cluster with %s", err, r.Suggest("cluster doctor"))
 	case r.seedsChecked && errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("%w; any change may still take effect; check the cluster with %s", err, r.Suggest("cluster doctor"))
-	case errors.Is(err, admin.ErrLostChange):
-		return fmt.Errorf("%w; check the result before you repeat the command", err)
 	case r.seedsChecked && closed: // franz-go suspects the credentials, which have worked
 		return fmt.Errorf("%w; the node has probably stopped, and any change may have taken effect; check the cluster with %s",
 			err, r.Suggest("cluster doctor"))
@@ -177,7 +180,8 @@ func (r *Run) CheckSeeds() error {
 			return fmt.Errorf("%s: cannot reach a cluster at %s: %s", r.seedsFrom, r.Seeds, cause)
 		}
 		advice := "use the Kafka address of a running node"
-		if errors.Is(errs[0], context.DeadlineExceeded) {
+		capped := r.command.WaitsFor != "" && timeout == defaultTimeout
+		if errors.Is(errs[0], context.DeadlineExceeded) && !capped {
 			advice += fmt.Sprintf(", or wait longer than %v with --timeout", timeout)
 		}
 		return fmt.Errorf("%s: cannot reach a cluster at %s (%w); %s", r.seedsFrom, r.Seeds, errs[0],
@@ -188,6 +192,7 @@ func (r *Run) CheckSeeds() error {
 		return err
 	}
 	err = r.PreferQuorum(r.Client, r.Seeds)
+	r.checkedAt = time.Now()
 	r.seedsChecked = err == nil // a caller that ignores the error must get it again
 	return err
 }

@@ -91,6 +91,9 @@ func (t *Tool) Run(ctx context.Context, args []string, in io.Reader, out, errOut
 	case err == nil:
 		return 0
 	case ctx.Err() != nil && errors.Is(err, context.Canceled):
+		if errors.Is(err, admin.ErrLostChange) {
+			r.warnf("%s: %v\n", t.name, admin.ErrLostChange)
+		}
 		return exitInterrupted
 	case usage || t.failure == "":
 		r.warnf("%s: %s\n", t.name, term.PrintableLines(err.Error()))
