@@ -134,7 +134,7 @@ var coreMutants = []mutant{
 		[]string{"-count=1 ./actors/group"}},
 	{"P9", "a damaged batch is served from a segment", "wal/segment/reader.go",
 		"			if crc32.Checksum(b, castagnoli) != row.crc {\n				return nil, s.mismatch(&row)\n			}\n			out = append(out, b)",
-		"		out = append(out, b)",
+		"\t\t\t_ = crc32.Size\n\t\t\tout = append(out, b)",
 		[]string{"-count=1 -run TestSegmentDamage ./wal/segment", walTests}},
 	{"P9", "scrubbing tells nobody what it finds", "actors/segmentio/scrubber.go",
 		"	s.damaged.Inc()\n	report(ctx, s.node, s.group, damage)\n", "	s.damaged.Inc()\n",
