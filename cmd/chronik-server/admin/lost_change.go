@@ -57,18 +57,22 @@ func (s *sentChanges) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, exchange kgo.
 	}
 }
 
-// ExplainLostChange adds ErrLostChange to err if a change that was sent after since has no response. Either the caller has
-// stopped waiting, or franz-go has repeated the request, and err is only that of the repetition, such as "already exists".
-func (c *Client) ExplainLostChange(err error, since time.Time) error {
-	if err == nil || errors.Is(err, ErrLostChange) {
-		return err
-	}
+// LostChange reports whether a change that was sent after since has no response, given the operation's error. Either the
+// caller has stopped waiting, or franz-go has repeated the request, and the result is only that of the repetition, such as
+// "already exists".
+func (c *Client) LostChange(err error, since time.Time) bool {
 	s := &c.routes.changes
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// A refusal is a response, so a request that is still in flight then belongs to another caller.
-	abandoned := s.inFlight > 0 && s.sentAt.After(since) && !isRefusal(err)
-	if !abandoned && !s.lostAt.After(since) {
+	// A success or a refusal is a response, so a request that is still in flight then belongs to another caller.
+	answered := err == nil || isRefusal(err)
+	abandoned := !answered && s.inFlight > 0 && s.sentAt.After(since)
+	return abandoned || s.lostAt.After(since)
+}
+
+// ExplainLostChange adds ErrLostChange to an error for which LostChange holds.
+func (c *Client) ExplainLostChange(err error, since time.Time) error {
+	if err == nil || errors.Is(err, ErrLostChange) || !c.LostChange(err, since) {
 		return err
 	}
 	return fmt.Errorf("%w despite this error: %w", ErrLostChange, err)

@@ -117,12 +117,8 @@ func (c *Command) run(line *cli.Context, action func(*Run) error) error {
 	r.Progress.Clear()
 	_, closed := errors.AsType[*kgo.ErrFirstReadEOF](err)
 	switch interrupted := err != nil && ctx.Err() != nil && !errors.Is(err, ErrInterrupted); {
-	case interrupted && c.AfterInterrupt != "":
-		return fmt.Errorf("%w; %s", ErrInterrupted, c.AfterInterrupt)
-	case interrupted && errors.Is(err, admin.ErrLostChange):
-		return fmt.Errorf("%w; %w", ErrInterrupted, admin.ErrLostChange)
 	case interrupted:
-		return ErrInterrupted
+		return c.interruption(err)
 	case errors.Is(err, admin.ErrLostChange):
 		return fmt.Errorf("%w; check the result before you repeat the command, and the cluster with %s", err, r.Suggest("cluster doctor"))
 	case r.seedsChecked && errors.Is(err, context.DeadlineExceeded) && r.CLI.Bool("dry-run"):
@@ -134,6 +130,18 @@ func (c *Command) run(line *cli.Context, action func(*Run) error) error {
 			err, r.Suggest("cluster doctor"))
 	}
 	return cmp.Or(err, r.writeErr)
+}
+
+// interruption returns the error that replaces err after Ctrl-C.
+func (c *Command) interruption(err error) error {
+	result := ErrInterrupted
+	if errors.Is(err, admin.ErrLostChange) {
+		result = fmt.Errorf("%w; %w", result, admin.ErrLostChange)
+	}
+	if c.AfterInterrupt != "" {
+		result = fmt.Errorf("%w; %s", result, c.AfterInterrupt)
+	}
+	return result
 }
 
 // Addresses returns Seeds as a list.

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"strings"
@@ -8,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/urfave/cli/v2"
+
+	"chronik/cmd/chronik-server/admin"
 )
 
 func TestClosedConnectionLeavesTheOutcomeUnknown(t *testing.T) {
@@ -26,5 +29,15 @@ func TestClosedConnectionLeavesTheOutcomeUnknown(t *testing.T) {
 		if !errors.Is(err, closed) || strings.Contains(err.Error(), "may have taken effect") != met {
 			t.Errorf("the cluster was reached before: %v; error: %v", met, err)
 		}
+	}
+}
+
+func TestInterruptionKeepsTheWarningAndTheHint(t *testing.T) {
+	c := &Command{AfterInterrupt: "repeat it"}
+	if got := c.interruption(admin.ErrLostChange); got.Error() != "interrupted; "+admin.ErrLostChange.Error()+"; repeat it" {
+		t.Error(got)
+	}
+	if got := c.interruption(context.Canceled); got.Error() != "interrupted; repeat it" {
+		t.Error(got)
 	}
 }

@@ -83,7 +83,10 @@ func (t *Tool) Run(ctx context.Context, args []string, in io.Reader, out, errOut
 	r := &run{ctx: ctx, in: in, out: bufio.NewWriter(out), errOut: errOut}
 	err := cmp.Or(r.execute(t, args), r.out.Flush())
 	if r.kafka != nil {
-		err = r.admin.ExplainAddresses(r.admin.ExplainLostChange(err, time.Time{}))
+		if r.admin.LostChange(err, time.Time{}) { // also without err: like Kafka's tools, these print some refusals and succeed
+			r.warnf("%s: warning: %v\n", t.name, admin.ErrLostChange)
+		}
+		err = r.admin.ExplainAddresses(err)
 		r.kafka.Close()
 	}
 	_, usage := errors.AsType[*term.UsageError](err)
@@ -91,9 +94,6 @@ func (t *Tool) Run(ctx context.Context, args []string, in io.Reader, out, errOut
 	case err == nil:
 		return 0
 	case ctx.Err() != nil && errors.Is(err, context.Canceled):
-		if errors.Is(err, admin.ErrLostChange) {
-			r.warnf("%s: %v\n", t.name, admin.ErrLostChange)
-		}
 		return exitInterrupted
 	case usage || t.failure == "":
 		r.warnf("%s: %s\n", t.name, term.PrintableLines(err.Error()))
