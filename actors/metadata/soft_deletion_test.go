@@ -194,7 +194,8 @@ func TestSoftDeletedTopicsCostLittle(t *testing.T) {
 			FormerNames: []cluster.FormerName{{Name: "a"}},
 			Partitions:  []*cluster.Partition{partition(l.image, 0, l.image.NextGroup, []kafka.NodeID{kafka.NodeID(1 + i%3)})}})
 	}
-	pace.Check(t, "creating and deleting a topic", 20*n, func() {
+	const configSteps = 40_000 // in package config, for any n
+	pace.Check(t, "creating and deleting a topic", 20*n+configSteps, func() {
 		createAll(l, message.CreateTopic{Name: "a", Partitions: 1, ReplicationFactor: 1})
 		softDelete(l, "a")
 	})

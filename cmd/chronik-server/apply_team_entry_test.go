@@ -169,7 +169,7 @@ func TestApplyRemovesMoreACLsThanOneRequestHolds(t *testing.T) {
 	suite.Require(t, suite.Extended)
 	s := startWithLogins(t)
 	s.file(manyTeams(1001, ""))
-	s.fails(applyDry+asRoot, "At most 1000 entries")
+	s.fails(applyDry+asRoot, "more than 1000 entries")
 	s.file(manyTeams(1000, ""))
 	s.ok(applyYes + asRoot)
 	s.file("teams: []\n...")

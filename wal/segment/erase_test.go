@@ -217,6 +217,9 @@ func TestDeletedTopicDoesNotWaitForALongPass(t *testing.T) {
 	disktest.Must(t, errors.Join(n.write(3, f.stamped(b)), n.flush(3)))
 	n.segs.purge.due = ranges{{1, n.log.Newest()}}
 	disktest.Must(t, n.delete(3))
+	for gen := range n.log.Newest() { // the headers of these small files would make them worth a drain, instead of an erasure
+		n.segs.collector.retry[gen+1] = n.now + 24*time.Hour
+	}
 	middle := n.log.Newest() / 2
 	for step := 0; len(withRecord(t, disk)) > 0; step++ {
 		if step > 200 || !n.segs.purge.due.contain(middle) {
