@@ -106,6 +106,9 @@ func assign(slots []slot, o *schema.Outline, schemaID int32) (filled [][]slot, r
 		}
 		if owner < 0 {
 			owner = lastOf(byAlias, append(slices.Clip(s.keys), s.source)...)
+			if owner >= 0 && known[owner] && s.reusesName(keyOf(o, members[owner], s.source), filled[owner]) {
+				owner = -1
+			}
 		}
 		if owner < 0 {
 			rest = append(rest, s)
@@ -114,6 +117,22 @@ func assign(slots []slot, o *schema.Outline, schemaID int32) (filled [][]slot, r
 		}
 	}
 	return filled, rest
+}
+
+// reusesName reports whether s was added for a new field with the former name of a renamed one. key is that name's, and
+// renamed has the older columns of the renamed field.
+func (s slot) reusesName(key string, renamed []slot) bool {
+	return slices.Contains(s.keys, key) && countSource(renamed, s.source) > 0
+}
+
+// countSource counts the columns that were added for a field name.
+func countSource(slots []slot, name string) (n int) {
+	for _, s := range slots {
+		if s.source == name {
+			n++
+		}
+	}
+	return n
 }
 
 // lastOf returns the value of the last key that m has, or -1.

@@ -261,6 +261,7 @@ func TestShuffledNamesSettle(t *testing.T) {
 	suite.Require(t, suite.Integration)
 	for seed := range uint64(400) {
 		r, x := rand.New(rand.NewPCG(seed, 0)), newTable(t)
+		var outlines []*Outline
 		for _, id := range r.Perm(10) {
 			var avro, proto []string
 			numbers := r.Perm(4)
@@ -282,7 +283,32 @@ func TestShuffledNamesSettle(t *testing.T) {
 			if _, again := Grow(x.columns, &Outline{o, int32(1 + id)}); again {
 				t.Fatalf("seed %d: %v %v asks again of %s", seed, avro, proto, columnsOf(x.columns.Fields[baseFields:]))
 			}
+			outlines = append(outlines, &Outline{o, int32(1 + id)})
 		}
+		for round, grown := 0, true; grown; round++ { // producers of all versions take turns
+			if round > 2*len(outlines) {
+				t.Fatalf("seed %d: the columns keep changing: %s", seed, columnsOf(x.columns.Fields[baseFields:]))
+			}
+			before := x.columns.ID
+			for _, o := range outlines {
+				x.columns, _ = Grow(x.columns, o)
+			}
+			grown = x.columns.ID != before
+		}
+	}
+}
+
+func TestAvroNameUsedAgainBesideAnOlderProducer(t *testing.T) {
+	x := newTable(t)
+	x.register(schema.Avro, recordOf("R", `a:"int"`))
+	x.expect(x.encode(`{"a":1}`), "a=[1] type=[R]")
+	x.register(schema.Avro, recordOf("R", `b:"int","aliases":["a"]`))
+	renamed := x.encode(`{"b":2}`)
+	x.register(schema.Avro, recordOf("R", `b:"int"`, `a:"int"`))
+	reused := x.encode(`{"b":3,"a":4}`)
+	for range 3 {
+		x.expect(renamed, "a=[2] type=[R]")
+		x.expect(reused, "a=[3] a_2=[4] type=[R]")
 	}
 }
 

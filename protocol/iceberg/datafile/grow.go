@@ -86,7 +86,8 @@ func docBytes(fields []iceberg.Field) (n int) {
 // fields gives each member a column that accepts it, while the table has room.
 func (g *grower) fields(old []iceberg.Field, o *schema.Outline, names nameSet, above []*schema.Outline) []iceberg.Field {
 	above = append(slices.Clip(above), o)
-	filled, _ := assign(slotsOf(old, g.typeID), o, g.schemaID)
+	slots := slotsOf(old, g.typeID)
+	filled, _ := assign(slots, o, g.schemaID)
 	columns := slices.Clone(old)
 	for _, f := range old {
 		names.add(f.Name)
@@ -109,6 +110,10 @@ func (g *grower) fields(old []iceberg.Field, o *schema.Outline, names nameSet, a
 			g.leaves++
 			f := g.newField(names.choose(n.source))
 			keys := keysOf(o, m, n.source)
+			if len(keys) == 0 && countSource(slots, n.source) > countSource(filled[i], n.source) {
+				// A renamed field has left the name. Without a key, its alias would take this column too.
+				keys = []string{keyOf(o, m, m.Name)}
+			}
 			n.keys = keys[:min(len(keys), 1)] // the first key identifies the column, so it is stored even beyond maxDocBytes
 			f.Doc = n.doc(f.Name)
 			g.docBytes += len(f.Doc)
