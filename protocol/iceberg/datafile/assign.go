@@ -106,7 +106,8 @@ func assign(slots []slot, o *schema.Outline, schemaID int32) (filled [][]slot, r
 		}
 		if owner < 0 {
 			owner = lastOf(byAlias, append(slices.Clip(s.keys), s.source)...)
-			if owner >= 0 && known[owner] && s.reusesName(keyOf(o, members[owner], s.source), filled[owner]) {
+			// A renamed field that has its column does not take that of a new field with its former name.
+			if owner >= 0 && known[owner] && slices.Contains(s.keys, reusedKey(o, members[owner], s.source)) {
 				owner = -1
 			}
 		}
@@ -119,16 +120,16 @@ func assign(slots []slot, o *schema.Outline, schemaID int32) (filled [][]slot, r
 	return filled, rest
 }
 
-// reusesName reports whether s was added for a new field with the former name of a renamed one. key is that name's, and
-// renamed has the older columns of the renamed field.
-func (s slot) reusesName(key string, renamed []slot) bool {
-	return slices.Contains(s.keys, key) && countSource(renamed, s.source) > 0
+// reusedKey marks the column of an Avro field whose name another field had before. It identifies no member.
+func reusedKey(o *schema.Outline, m schema.Member, name string) string {
+	return keyOf(o, m, name) + " reused"
 }
 
-// countSource counts the columns that were added for a field name.
-func countSource(slots []slot, name string) (n int) {
+// countNamed counts the columns whose field has or had the name of m.
+func countNamed(slots []slot, o *schema.Outline, m schema.Member) (n int) {
+	name, key := source(m.Name), keyOf(o, m, m.Name)
 	for _, s := range slots {
-		if s.source == name {
+		if s.source == name || slices.Contains(s.keys, key) {
 			n++
 		}
 	}

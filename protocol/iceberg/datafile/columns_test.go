@@ -298,17 +298,25 @@ func TestShuffledNamesSettle(t *testing.T) {
 	}
 }
 
-func TestAvroNameUsedAgainBesideAnOlderProducer(t *testing.T) {
-	x := newTable(t)
-	x.register(schema.Avro, recordOf("R", `a:"int"`))
-	x.expect(x.encode(`{"a":1}`), "a=[1] type=[R]")
-	x.register(schema.Avro, recordOf("R", `b:"int","aliases":["a"]`))
-	renamed := x.encode(`{"b":2}`)
-	x.register(schema.Avro, recordOf("R", `b:"int"`, `a:"int"`))
-	reused := x.encode(`{"b":3,"a":4}`)
-	for range 3 {
-		x.expect(renamed, "a=[2] type=[R]")
-		x.expect(reused, "a=[3] a_2=[4] type=[R]")
+func TestAvroNameUsedAgain(t *testing.T) {
+	type version struct{ fields, value, want string }
+	original := version{`a:"int"`, `{"a":1}`, "a=[1]"}
+	renamed := version{`b:"int","aliases":["a"]`, `{"b":2}`, "a=[2]"}
+	reused := version{`b:"int" a:"int"`, `{"b":3,"a":4}`, "a=[3] a_2=[4]"}
+	lateRenamed, lateReused := version{renamed.fields, renamed.value, "b=[2]"}, version{reused.fields, reused.value, "a=[4] b=[3]"}
+	for name, versions := range map[string][]version{
+		"beside an older producer":    {original, renamed, reused, renamed, reused, renamed, reused},
+		"table made after the rename": {lateRenamed, lateReused, lateRenamed, lateReused},
+		"twice": {original, renamed, reused, {`b:"int" c:"int","aliases":["a"]`, `{"b":5,"c":6}`, "a=[5] a_2=[6]"},
+			{`b:"int" c:"int" a:"int"`, `{"b":7,"c":8,"a":9}`, "a=[7] a_2=[8] a_3=[9]"}, renamed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			x := newTable(t)
+			for _, v := range versions {
+				x.register(schema.Avro, recordOf("R", strings.Fields(v.fields)...))
+				x.expect(x.encode(v.value), v.want+" type=[R]")
+			}
+		})
 	}
 }
 

@@ -110,11 +110,10 @@ func (g *grower) fields(old []iceberg.Field, o *schema.Outline, names nameSet, a
 			g.leaves++
 			f := g.newField(names.choose(n.source))
 			keys := keysOf(o, m, n.source)
-			if len(keys) == 0 && countSource(slots, n.source) > countSource(filled[i], n.source) {
-				// A renamed field has left the name. Without a key, its alias would take this column too.
-				keys = []string{keyOf(o, m, m.Name)}
-			}
 			n.keys = keys[:min(len(keys), 1)] // the first key identifies the column, so it is stored even beyond maxDocBytes
+			if o.Labels != nil && countNamed(slots, o, m) > countNamed(filled[i], o, m) {
+				n.keys = append(slices.Clip(n.keys), reusedKey(o, m, n.source))
+			}
 			f.Doc = n.doc(f.Name)
 			g.docBytes += len(f.Doc)
 			g.remember(&f, n, keys)
