@@ -23,9 +23,9 @@ func (r *Run) PreferQuorum(client *admin.Client, seeds string) error {
 	return nil
 }
 
-// WatchAddresses makes the command's error name the advertised addresses at which a client has failed, and warn
+// WatchClient makes the command's error name the advertised addresses at which a client has failed, and warn
 // of a change whose response it has lost.
-func (r *Run) WatchAddresses(client *admin.Client) { r.watched = append(r.watched, client) }
+func (r *Run) WatchClient(client *admin.Client) { r.watched = append(r.watched, client) }
 
 func (r *Run) explain(err error) error {
 	if _, usage := errors.AsType[*term.UsageError](err); usage {

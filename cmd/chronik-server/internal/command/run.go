@@ -50,7 +50,7 @@ type Run struct {
 	typed       []string // the flags on the command line
 	registryURL string   // set by Registry, for an outside one
 
-	watched []*admin.Client // see WatchAddresses
+	watched []*admin.Client // see WatchClient
 }
 
 // Dial returns a client, which connects with its first request, and the function that closes it.
@@ -108,7 +108,7 @@ func (c *Command) run(line *cli.Context, action func(*Run) error) error {
 		}
 		defer disconnect()
 		r.Client = client
-		r.WatchAddresses(client)
+		r.WatchClient(client)
 	}
 	err = r.explain(action(r))
 	if !c.HTTP {
@@ -120,7 +120,7 @@ func (c *Command) run(line *cli.Context, action func(*Run) error) error {
 	case interrupted:
 		return c.interruption(err)
 	case errors.Is(err, admin.ErrLostChange):
-		return fmt.Errorf("%w; check the result before you repeat the command, and the cluster with %s", err, r.Suggest("cluster doctor"))
+		return fmt.Errorf("%w; check the result before you repeat the command; check the cluster with %s", err, r.Suggest("cluster doctor"))
 	case r.seedsChecked && errors.Is(err, context.DeadlineExceeded) && r.CLI.Bool("dry-run"):
 		return fmt.Errorf("%w; check the cluster with %s", err, r.Suggest("cluster doctor"))
 	case r.seedsChecked && errors.Is(err, context.DeadlineExceeded):

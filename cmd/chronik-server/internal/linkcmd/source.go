@@ -72,7 +72,7 @@ func (c *remote) dial(r *command.Run) (*admin.Client, func(), error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	r.WatchAddresses(client)
+	r.WatchClient(client)
 	if err := r.PreferQuorum(client, strings.Join(c.Servers, ",")); err != nil {
 		disconnect()
 		return nil, nil, err
