@@ -7,7 +7,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
-	"syscall"
 	"testing"
 	"time"
 
@@ -32,7 +31,7 @@ type rig struct {
 	host    string             // of broker 1
 	brokers map[string][]int32 // if set, those that each address lists; broker N is at "bN:1"
 	frozen  string             // an address that accepts connections, and never responds
-	noRoute string             // an address whose dials fail at once
+	dialErr map[string]error   // by address, for dials that fail at once
 	dials   int
 	sockets []*fakeSocket
 	seen    []kmsg.Request
@@ -95,8 +94,8 @@ func (r *rig) hangUp() {
 
 func (r *rig) Dial(addr string, _ time.Duration, done func(env.Socket, error)) {
 	r.dials++
-	if addr == r.noRoute {
-		done(nil, syscall.EHOSTUNREACH)
+	if err := r.dialErr[addr]; err != nil {
+		done(nil, err)
 		return
 	}
 	if r.ids[addr] == "" {

@@ -2,6 +2,8 @@ package kafkaclient
 
 import (
 	"errors"
+	"net"
+	"syscall"
 	"testing"
 	"time"
 
@@ -28,12 +30,17 @@ func (r *rig) unlistFirst() {
 }
 
 func TestOnlyABrokerThatIsDownLosesItsConnections(t *testing.T) {
-	for name, test := range map[string]struct{ silent, noRoute, unlisted bool }{
+	for name, test := range map[string]struct {
+		silent, unlisted bool
+		dialErr          error
+	}{
 		"slow request":            {},
 		"overloaded":              {silent: true},
 		"cut off from the others": {unlisted: true},
 		"frozen":                  {silent: true, unlisted: true},
-		"vanished":                {silent: true, noRoute: true, unlisted: true},
+		"vanished":                {silent: true, dialErr: syscall.EHOSTUNREACH, unlisted: true},
+		"vanished with its name":  {silent: true, dialErr: &net.DNSError{IsNotFound: true}, unlisted: true},
+		"DNS outage":              {dialErr: &net.DNSError{IsTemporary: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newTrio(t)
@@ -41,9 +48,7 @@ func TestOnlyABrokerThatIsDownLosesItsConnections(t *testing.T) {
 			if test.silent {
 				r.frozen = "b1:1"
 			}
-			if test.noRoute {
-				r.noRoute = "b1:1"
-			}
+			r.dialErr = map[string]error{"b1:1": test.dialErr}
 			if test.unlisted {
 				r.unlistFirst()
 			}
