@@ -217,7 +217,7 @@ func TestDeletedTopicDoesNotWaitForALongPass(t *testing.T) {
 	disktest.Must(t, errors.Join(n.write(3, f.stamped(b)), n.flush(3)))
 	n.segs.purge.due = ranges{{1, n.log.Newest()}}
 	disktest.Must(t, n.delete(3))
-	for gen := range n.log.Newest() { // the headers of these small files would make them worth a drain, instead of an erasure
+	for gen := range n.log.Newest() { // keep the collector from draining these small files, so that the erasure runs
 		n.segs.collector.retry[gen+1] = n.now + 24*time.Hour
 	}
 	middle := n.log.Newest() / 2

@@ -25,7 +25,7 @@ type notes struct {
 	list        bool          // the JSON text stands for a list
 	unit        time.Duration // of a time that the source has as a number
 	source      string        // the name of the field for which the column was added
-	keys        []string      // identify fields whatever their names, oldest first; see keysOf and sighting
+	keys        []string      // identify fields whatever their names, oldest first; see keysOf, reusedKey and sighting
 }
 
 func notesOf(f iceberg.Field) notes {
