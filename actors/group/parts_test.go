@@ -190,6 +190,21 @@ func TestOffsetStoreExpiry(t *testing.T) {
 	}
 }
 
+func TestNoOffsetExpiresDuringAPause(t *testing.T) {
+	s := offsetStore{groupIO: testIO(), table: offsetTable{}}
+	s.apply(offsetFact("t", 1), 0)
+	s.now = start.Add(time.Hour)
+	l := s.limits()
+	s.limits = func() limits { return l }
+	for _, paused := range []bool{true, false} {
+		l.expiry.Paused = paused
+		_, expired := s.expired(func(string, committed, time.Duration) (time.Time, bool) { return start, true })
+		if expired == paused {
+			t.Errorf("paused: %v, expired: %v", paused, expired)
+		}
+	}
+}
+
 func TestShareStatesRetryWhatFailed(t *testing.T) {
 	s := shareStates{groupIO: testIO()}
 	list := []share.Partition{{Topic: grouptest.IDOf("t"), Index: 0}, {Topic: grouptest.IDOf("t"), Index: 1}}

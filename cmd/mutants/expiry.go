@@ -45,7 +45,7 @@ var expiryMutants = []mutant{
 	{"LOG", "a minority dismisses the clocks of the others", "actors/broker/absences.go",
 		"return a.excusable[id]", "return true", skewTests},
 	{"LOG", "offsets expire during a pause", "actors/group/expire.go",
-		"!l.expiry.Paused", "true", settingsTests},
+		"!l.expiry.Paused", "true", []string{"-count=1 -run DuringAPause ./actors/group"}},
 	{"LOG", "transactional ids expire during a pause", "actors/transaction/idle.go",
 		"!l.expiry.Paused", "true", settingsTests},
 	{"LOG", "restore points expire during a pause", "actors/objectstore/backup/retention.go",
