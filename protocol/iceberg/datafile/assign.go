@@ -97,6 +97,10 @@ func assign(slots []slot, o *schema.Outline, schemaID int32) (filled [][]slot, r
 	filled = make([][]slot, len(members))
 	for at, s := range slots {
 		owner := lastOf(byKey, keys[at]...)
+		// A field that is renamed again keeps its column, although a new field may have the column's first name.
+		if renamed := lastOf(byAlias, s.keys...); owner < 0 && renamed >= 0 && !known[renamed] {
+			owner = renamed
+		}
 		if named := lastOf(byName, s.source); named >= 0 {
 			m := members[named]
 			otherNumber := m.Number > 0 && known[named] && slices.ContainsFunc(s.keys, ofThisMessage)

@@ -57,10 +57,13 @@ func TestAvroNameUsedAgain(t *testing.T) {
 	original := version{`a:"int"`, `{"a":1}`, "a=[1]"}
 	renamed := version{`b:"int","aliases":["a"]`, `{"b":2}`, "a=[2]"}
 	reused := version{`b:"int" a:"int"`, `{"b":3,"a":4}`, "a=[3] a_2=[4]"}
+	renamedAgain := version{`c:"int","aliases":["b"] a:"int"`, `{"c":5,"a":6}`, "a=[5] a_2=[6]"}
 	lateRenamed, lateReused := version{renamed.fields, renamed.value, "b=[2]"}, version{reused.fields, reused.value, "a=[4] b=[3]"}
 	for name, versions := range map[string][]version{
 		"beside an older producer":    {original, renamed, reused, renamed, reused, renamed, reused},
 		"table made after the rename": {lateRenamed, lateReused, lateRenamed, lateReused},
+		"renamed again":               {original, renamed, reused, renamedAgain, reused, renamedAgain, renamed},
+		"renamed again at the reuse":  {original, renamed, renamedAgain, reused, renamedAgain, renamed},
 		"twice": {original, renamed, reused, {`b:"int" c:"int","aliases":["a"]`, `{"b":5,"c":6}`, "a=[5] a_2=[6]"},
 			{`b:"int" c:"int" a:"int"`, `{"b":7,"c":8,"a":9}`, "a=[7] a_2=[8] a_3=[9]"}, renamed},
 	} {
