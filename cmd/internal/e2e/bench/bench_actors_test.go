@@ -39,7 +39,7 @@ func (a singleActor) figure() string { return a.name + ", % of CPU" }
 
 func singleActorsRow() experiment {
 	const cores = 16 // an actor with a larger share than one of these saturates before the node does
-	e := experiment{name: "single-actors", method: "CPU profiles of all nodes over 3 s at full speed. A share counts " +
+	e := experiment{name: "single-actors", unpublished: true, method: "CPU profiles of all nodes over 3 s at full speed. A share counts " +
 		"the samples within the actor's `Receive`; the log's disk actors and the goroutines of sockets run beside it."}
 	for _, shape := range []struct {
 		name  string

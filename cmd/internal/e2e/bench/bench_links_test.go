@@ -226,7 +226,7 @@ func linkLimitsRow() experiment {
 		r.start()
 		source.measureLink(r, source.broker.addr, 0.2, "--rate-limit", fmt.Sprint(limitMB*1_000_000))
 	}}
-	return experiment{name: "link-limits", optional: true, setup: source.launchFilled, turns: []benchTurn{small, limited},
+	return experiment{name: "link-limits", unpublished: true, optional: true, setup: source.launchFilled, turns: []benchTurn{small, limited},
 		method: "The same 1.5 GB with `node.memory.bytes`, and a fifth of it with `--rate-limit`.",
 		lines: []benchLine{small.line(figureMemory).atMost(memoryMB), small.line(figureRate),
 			limited.line(figureRate).atMost(limitMB * 1.05)}} // the limit allows a short burst at the start
@@ -288,7 +288,7 @@ func linkIdleRow() experiment {
 		})
 		r.recordPeakMemory()
 	}}
-	return experiment{name: "link-idle", optional: true, turns: []benchTurn{turn},
+	return experiment{name: "link-idle", unpublished: true, optional: true, turns: []benchTurn{turn},
 		setup: func(row *turnRun) {
 			source.launch(row)
 			for i := range max(1, 100*row.run.mb/benchMB) {

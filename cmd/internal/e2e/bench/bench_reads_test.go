@@ -109,7 +109,9 @@ func replayRow() experiment {
 
 func sparseReplayRow() experiment {
 	p := replay{read: 10, partitions: 2000, batch: 2 << 10, gb: 0.525, maxRequests: 125}
-	return p.row("sparse-replay", "10 of 2,000 partitions", "125 batches of 2 KB per partition")
+	e := p.row("sparse-replay", "10 of 2,000 partitions", "125 batches of 2 KB per partition")
+	e.unpublished = true
+	return e
 }
 
 func (p replay) row(name, title, data string) experiment {
@@ -172,7 +174,7 @@ func (r *turnRun) awaitDefragmentation() time.Duration {
 
 func findTimeRow() experiment {
 	turn := benchTurn{"offset for a time", sideChronik, measureFindTime}
-	return experiment{name: "find-time", once: true, turns: []benchTurn{turn, turn.on(sideKafka)},
+	return experiment{name: "find-time", unpublished: true, once: true, turns: []benchTurn{turn, turn.on(sideKafka)},
 		method: "One segment has a million batches of 100 bytes, with `LogAppendTime`. Each round asks, uncached, " +
 			"for the time at which seven tenths of them had been produced.",
 		lines: []benchLine{turn.line(figureSearch).againstKafka(), turn.line(figureRequests).againstKafka(),

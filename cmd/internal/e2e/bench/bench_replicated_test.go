@@ -24,12 +24,14 @@ func replicatedClientsRow() experiment {
 
 // slowPartitionsRow has no Kafka, which falls behind with that many partitions on two CPUs.
 func slowPartitionsRow() experiment {
-	return pairedRow("slow-partitions", 3, "franz-go sends keyed records of 1 KB to 3 replicas, and one consumer reads them. "+
+	e := pairedRow("slow-partitions", 3, "franz-go sends keyed records of 1 KB to 3 replicas, and one consumer reads them. "+
 		"CPU time is that of all nodes, per produced record.",
 		[]clientWorkload{
 			{"2,000 partitions, 1,000 records a second", 2000, keyedRecords, 1000, 1.1},
 			{"10,000 partitions, 400 records a second", 10_000, keyedRecords, 400, 1.1},
 		}, sideRelease)
+	e.unpublished = true
+	return e
 }
 
 // keyedRateRow finds the highest rate that a cluster takes within a bound on the latency.
@@ -55,7 +57,7 @@ func keyedRateRow() experiment {
 		}
 		r.record(figure, float64(highest))
 	}}
-	return experiment{name: "keyed-rate", nodes: 3, optional: true, turns: []benchTurn{turn, turn.on(sideKafka)},
+	return experiment{name: "keyed-rate", unpublished: true, nodes: 3, optional: true, turns: []benchTurn{turn, turn.on(sideKafka)},
 		lines: []benchLine{turn.line(figure).againstKafka().atLeast(1)},
 		method: "The same keyed records, with one cluster under load at a time. The rate doubles from 1,250 to 10,000, " +
 			"and then rises by 10,000, until two rates in a row miss the bound. Each lasts 4 s after a warm-up of 2 s."}

@@ -30,6 +30,8 @@ type experiment struct {
 	setup func(*turnRun)
 	// optional is set if the row runs only when it is named.
 	optional bool
+	// unpublished is set if the row only guards against regressions, and has no table in the manual.
+	unpublished bool
 	// once is set if the row has one round, whatever CHRONIK_BENCH_ROUNDS says.
 	once bool
 	// paired is set if the turns are paired turns, which warm up and repeat by themselves.
@@ -252,7 +254,7 @@ func (e experiment) report(t *testing.T, all samples, publish bool) string {
 			t.Errorf("%s, %s: %s", e.name, r.what, r.verdict)
 		}
 	}
-	if publish && !testing.Short() {
+	if publish && !e.unpublished && !testing.Short() {
 		file := e2e.ManualPage("internals/benchmarks.md")
 		before, _, after := cutSection(t, e2e.ReadText(t, file), e.name)
 		setup := measuredSetup(t)
@@ -398,13 +400,16 @@ func TestBenchPage(t *testing.T) {
 	suite.Require(t, suite.Quick)
 	t.Parallel()
 	page := e2e.ReadText(t, e2e.ManualPage("internals/benchmarks.md"))
-	for _, name := range []string{"backup", "registry", "restore", "security"} {
+	for _, name := range []string{"backup", "registry", "security"} {
 		if before, section, after := cutSection(t, page, name); section == "" || before+section+after != page {
 			t.Errorf("%s: the section is empty, or its parts are not the page", name)
 		}
 	}
 	measured := regexp.MustCompile(`(([\d.]+|stalled)( \([\w.-]+\))?)? \||Measured\swith(?s:.*)`)
 	for _, e := range benchRows() {
+		if e.unpublished {
+			continue
+		}
 		all := samples{}
 		for _, l := range e.lines {
 			all[l.ours] = []float64{1}

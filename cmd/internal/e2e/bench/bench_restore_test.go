@@ -39,7 +39,7 @@ func TestBenchRestore(t *testing.T) {
 	}
 	const method = "Five rounds, from the start of 3 empty nodes until each of 16 partitions has acknowledged a " +
 		"record; the history is copied meanwhile."
-	e := experiment{name: "restore", method: method, lines: []benchLine{{max: 1.25,
+	e := experiment{name: "restore", unpublished: true, method: method, lines: []benchLine{{max: 1.25,
 		what: fmt.Sprintf("Restore with %d MB of tiered history until it serves, ms", mb),
 		ours: ownFigure("large", "serves"), baseline: ownFigure("small", "serves"),
 		baselineName: fmt.Sprintf("with %d MB", mb/10)}}}

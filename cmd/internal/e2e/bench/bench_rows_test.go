@@ -219,7 +219,7 @@ func startUpRow() experiment {
 	large := restart("start-up, large directory", 16, func(r *turnRun) {
 		r.fill(benchTopic, 256<<10, r.run.bytes(10))
 	})
-	return experiment{name: "start", optional: true, turns: []benchTurn{many, used, large},
+	return experiment{name: "start", unpublished: true, optional: true, turns: []benchTurn{many, used, large},
 		method: "From the start of the process to the first acknowledgement, after kill -9 of an " +
 			"idle node. In the first line, 1,000 of the partitions have a record. " +
 			"The large directory has 10 GB in 16 partitions.",
