@@ -30,7 +30,7 @@ type experiment struct {
 	setup func(*turnRun)
 	// optional is set if the row runs only when it is named.
 	optional bool
-	// unpublished is set if the row only guards against regressions, and has no table in the manual.
+	// unpublished is set if the row is printed, but has no table in the manual.
 	unpublished bool
 	// once is set if the row has one round, whatever CHRONIK_BENCH_ROUNDS says.
 	once bool
@@ -257,10 +257,7 @@ func (e experiment) report(t *testing.T, all samples, publish bool) string {
 	if publish && !e.unpublished && !testing.Short() {
 		file := e2e.ManualPage("internals/benchmarks.md")
 		before, _, after := cutSection(t, e2e.ReadText(t, file), e.name)
-		setup := measuredSetup(t)
-		if strings.Contains(before, "any machine other than\n"+machine(t)+".\n") { // the page names its usual machine once
-			setup = strings.TrimSuffix(setup, " on "+machine(t))
-		}
+		setup := shortSetup(measuredSetup(t), before)
 		if err := os.WriteFile(file, []byte(before+e.section(results, setup)+after), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -276,6 +273,42 @@ func measuredSetup(t *testing.T) string {
 		t.Fatalf("chronik-server version: %q, %v", out, err)
 	}
 	return "Chronik " + words[1] + " on " + machine(t)
+}
+
+var usualMachine = regexp.MustCompile(`any machine other than\n(\d+ CPUs \()(.*)(\), .*)\.\n`)
+
+// shortSetup omits the usual machine, which the page names once. A machine that differs only in its CPU model is
+// named by that model.
+func shortSetup(setup, page string) string {
+	usual := usualMachine.FindStringSubmatch(page)
+	if usual == nil {
+		return setup
+	}
+	version, used, _ := strings.Cut(setup, " on ")
+	model, sameCount := strings.CutPrefix(used, usual[1])
+	model, sameSystem := strings.CutSuffix(model, usual[3])
+	switch {
+	case !sameCount || !sameSystem:
+		return setup
+	case model == usual[2]:
+		return version
+	}
+	return version + " on " + model
+}
+
+func TestShortSetup(t *testing.T) {
+	t.Parallel()
+	page := e2e.ReadText(t, e2e.ManualPage("internals/benchmarks.md"))
+	for used, want := range map[string]string{
+		"2 CPUs (Intel(R) Xeon(R) Processor @ 2.00GHz), linux, ext4 without a journal": "",
+		"2 CPUs (AMD EPYC), linux, ext4 without a journal":                             " on AMD EPYC",
+		"8 CPUs (AMD EPYC), linux, ext4 without a journal":                             " on 8 CPUs (AMD EPYC), linux, ext4 without a journal",
+		"2 CPUs (AMD EPYC), linux, xfs":                                                " on 2 CPUs (AMD EPYC), linux, xfs",
+	} {
+		if got := shortSetup("Chronik 1.0.0 on "+used, page); got != "Chronik 1.0.0"+want {
+			t.Errorf("%s: got %q, want the version and %q", used, got, want)
+		}
+	}
 }
 
 // cutSection splits a page around the text between an experiment's markers.

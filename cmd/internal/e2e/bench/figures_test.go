@@ -140,7 +140,8 @@ func notedFigures(t *testing.T) (text string, missed []string) {
 		all[n.Name] = append(all[n.Name], n.Value)
 	}
 	rows, missed := figureTable(all)
-	text = fmt.Sprintf("Measured by `task figures` with %s.\n\n%s", measuredSetup(t), rows)
+	setup := shortSetup(measuredSetup(t), e2e.ReadText(t, e2e.ManualPage("internals/benchmarks.md")))
+	text = fmt.Sprintf("Measured by `task figures` with %s.\n\n%s", setup, rows)
 	t.Log("\n" + text)
 	return text, missed
 }
