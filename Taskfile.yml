@@ -14,6 +14,7 @@ tasks:
     desc: one static binary, bin/chronik-server
     cmds: [CGO_ENABLED=0 go build -trimpath -pgo cmd/chronik-server/cluster.pgo -o bin/chronik-server ./cmd/chronik-server]
 
+  # The profile is not named default.pgo, since go test would then compile all dependencies a second time.
   pgo:
     desc: renews cmd/chronik-server/cluster.pgo, the CPU profile that guides the compiler (three minutes)
     cmds:
@@ -77,7 +78,7 @@ tasks:
       - . .ci/env && CHRONIK_BINARY=${CHRONIK_BINARY:-$PWD/bin/chronik-server} CHRONIK_BENCH_ROWS=${CHRONIK_BENCH_ROWS:-all} CHRONIK_SUITE=benchmark go test -tags e2e -count=1 -timeout 3h -run '^TestBench$' -v ./cmd/internal/e2e/bench
 
   bench:backup:
-    desc: restore points of many partitions and restores of a cluster, against a local S3 server; writes the tables in benchmarks.md (three minutes)
+    desc: restore points of many partitions and restores of a cluster, against a local S3 server; writes the table in benchmarks.md (three minutes)
     cmds:
       - . .ci/env && CHRONIK_SUITE=benchmark go test -tags e2e -count=1 -timeout 30m -run '^TestBench(Backup|Restore)$' -v ./cmd/internal/e2e/bench
 
