@@ -26,7 +26,9 @@ func (s *Segments) recycleKept(gens []uint64, atOnce bool) error {
 	most := min(2*len(gens), maxOffers)
 	for _, f := range s.forgetKept(gens) {
 		wanted := s.collector.recycles && !atOnce && s.log.Offers.Len() < most
-		if wanted && !s.mayHoldDeleted(f.Gen, s.purge.due) && s.offer(f) {
+		// A deleted group's files are not offered even before their purge is due, so that their space returns at once.
+		toErase := s.mayHoldDeleted(f.Gen, s.purge.due) || s.mayHoldDeleted(f.Gen, s.purge.deletedGroups)
+		if wanted && !toErase && s.offer(f) {
 			continue
 		}
 		if err := s.discard(f.KeptName(), atOnce); err != nil {

@@ -139,6 +139,21 @@ func TestFileThatAwaitsErasureIsNotRecycled(t *testing.T) {
 	}
 }
 
+func TestDeletionReturnsSpaceDespiteRecycling(t *testing.T) {
+	t.Parallel()
+	n, _ := interleaved(t, 3, 12)
+	n.wait(t, 1)
+	disktest.Must(t, n.delete(3))
+	files := n.segs.keptFiles()[:1]
+	disktest.Must(t, n.recycle(files))
+	if n.segs.catalog.files().find(files[0].Gen) != nil {
+		t.Fatal("the file was not drained")
+	}
+	if n.log.Sharing().Offers.Len() > 0 {
+		t.Error("a file with batches of the deleted group was offered")
+	}
+}
+
 func TestFileInUseIsNotRecycled(t *testing.T) {
 	t.Parallel()
 	for _, use := range []string{"none", "open", "mapped", "linked"} {
