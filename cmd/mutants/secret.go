@@ -8,6 +8,8 @@ var secretMutants = []mutant{
 		"if ps.lockout.holds(ps.life.ticks) {", "if false {", secretTests},
 	{"AUTH", "another cluster's founder is taken for a replaced disk", "actors/peerlink/founders.go",
 		"|| sameFounders(me, h) {", "|| true {", []string{"-count=1 -run TestFounderOfAnotherCluster ./actors/actortest"}},
+	{"AUTH", "empty controllers turn away the brokers that joined them", "actors/peerlink/founders.go",
+		`if len(h.Peers) == 0 && me.AddrOf(h.Node) == "" {`, "if false {", []string{"-count=1 -run TestEmptyController ./actors/peerlink"}},
 	{"AUTH", "a node that joins does not store the secret", "actors/broker/secret.go",
 		"if !sec.OwnSecret {", "if sec.OwnSecret {", secretTests},
 	{"AUTH", "an older command locks the controllers out", "actors/broker/secure_controller.go",
