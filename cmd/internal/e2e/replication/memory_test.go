@@ -119,6 +119,7 @@ func TestStartWithLessMemory(t *testing.T) {
 // TestDataOnTmpfs: files that count against the memory limit fill the disk, and deleting them makes room.
 func TestDataOnTmpfs(t *testing.T) {
 	suite.Require(t, suite.Extended)
+	suite.Alone(t) // the files borrow less if the node's memory has peaked higher
 	t.Run("256 MiB", func(t *testing.T) { fillTmpfs(t, 256<<20, 40) })
 	t.Run("1 GiB", func(t *testing.T) { fillTmpfs(t, 1<<30, 724) }) // as much as release 0.5.0 took before it was killed
 }
