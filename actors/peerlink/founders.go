@@ -24,11 +24,11 @@ func otherFounders(me, h *Hello) string {
 
 // sameFounders reports whether two lists of founders agree. A list omits its own node, so only third nodes can be compared.
 func sameFounders(me, h *Hello) bool {
-	// A broker that joined has no list, and the controllers' lists omit it. It may be all that is left of their cluster.
-	if len(h.Peers) == 0 && me.AddrOf(h.Node) == "" {
+	// A controller's list omits the brokers, so it cannot dial one back. It accepts them: they may hold the only metadata.
+	if me.Row.ControllerOnly && me.AddrOf(h.Node) == "" {
 		return true
 	}
-	if len(me.Peers) == 0 { // members may name only the node that their cluster grew from
+	if len(me.Peers) == 0 { // members may have no list, or name only the node that their cluster grew from
 		listedWithOthers := len(h.Peers) > 1 && h.AddrOf(me.Node) != ""
 		return !me.Bootstrap || !listedWithOthers
 	}
