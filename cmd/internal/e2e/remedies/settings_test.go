@@ -2,11 +2,7 @@
 
 package remedies
 
-import (
-	"errors"
-
-	"chronik/actors/node/health/remedy"
-)
+import "chronik/actors/node/health/remedy"
 
 func differentSettings(s *site) {
 	s.ok("cluster config set --node 2 log.retention.bytes=1")
@@ -15,13 +11,8 @@ func differentSettings(s *site) {
 	s.ok("cluster config set autopilot.mode=off")
 	s.add(4, "--join", s.peer)
 	s.awaitNode(4)
-	// A node can be ready before all others have connected to it, and list it.
-	s.eventually("node 4 to be configured", func() error {
-		if r := s.try("", "cluster config set --node 4 log.retention.ms=-1"); r.Code != 0 {
-			return errors.New(r.Stderr)
-		}
-		return nil
-	})
+	s.awaitListed(4)
+	s.ok("cluster config set --node 4 log.retention.ms=-1")
 	s.ok("cluster remove-node 4 --yes")
 	s.forget(4)
 	if r := s.try("", "cluster confirm bogus --yes"); r.Code == 0 {

@@ -184,6 +184,20 @@ func (s *site) awaitNode(id int) {
 	})
 }
 
+// awaitListed waits until each broker lists a node, which can be ready before all others have connected to it.
+func (s *site) awaitListed(id int32) {
+	isNode := func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == id }
+	for _, seed := range s.adminClient().SeedBrokers() {
+		s.eventually(fmt.Sprint("node ", id, " to be listed"), func() error {
+			resp, err := kmsg.NewPtrMetadataRequest().RequestWith(e2e.Within(s.T), seed)
+			if err == nil && !slices.ContainsFunc(resp.Brokers, isNode) {
+				return fmt.Errorf("the brokers are %+v", resp.Brokers)
+			}
+			return err
+		})
+	}
+}
+
 // eventually pauses between attempts, most of which start a process.
 func (s *site) eventually(what string, attempt func() error) {
 	s.Helper()
@@ -223,19 +237,22 @@ func (s *site) succeeded(line string, r e2e.CommandResult) string {
 	return r.Stdout
 }
 
+func (s *site) adminClient() *kgo.Client {
+	if s.security != nil {
+		return s.Client(s.security.Login("admin")...)
+	}
+	return s.Client()
+}
+
 // createOn creates a topic whose partitions are pinned to some nodes, and writes to its first partition.
 func (s *site) createOn(topic string, partitions int32, nodes ...int32) {
-	var login []kgo.Opt
-	if s.security != nil {
-		login = s.security.Login("admin")
-	}
 	t := kmsg.CreateTopicsRequestTopic{Topic: topic, NumPartitions: -1, ReplicationFactor: -1}
 	for p := range partitions {
 		t.ReplicaAssignment = append(t.ReplicaAssignment,
 			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: nodes})
 	}
 	req := &kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{t}}
-	resp, err := req.RequestWith(e2e.Within(s.T), s.Client(login...))
+	resp, err := req.RequestWith(e2e.Within(s.T), s.adminClient())
 	s.Must(err)
 	s.Must(kerr.ErrorForCode(resp.Topics[0].ErrorCode))
 	s.chosen.pins += int(partitions)

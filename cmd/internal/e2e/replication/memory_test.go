@@ -140,10 +140,13 @@ func fillTmpfs(t *testing.T, memory int64, leastMB int) {
 		written++
 	}
 	t.Logf("full after %d MB", written/2)
+	if written/2 < leastMB {
+		t.Errorf("the node must take at least %d MB", leastMB)
+	}
 	n.WaitLine(t, "disk full", time.Minute)
 	n.Kill()
 	n.Restart(t)
-	if read := len(e2e.ReadAll(t, addrs, "large")); read != written || written/2 < leastMB {
+	if read := len(e2e.ReadAll(t, addrs, "large")); read != written {
 		t.Errorf("read %d of %d records", read, written)
 	}
 	if _, err := kadm.NewClient(cl).DeleteTopic(e2e.Within(t), "large"); err != nil {
