@@ -26,7 +26,7 @@ func (s *Segments) recycleKept(gens []uint64, atOnce bool) error {
 	most := min(2*len(gens), maxOffers)
 	for _, f := range s.forgetKept(gens) {
 		wanted := s.collector.recycles && !atOnce && s.log.Offers.Len() < most
-		// A deleted group's files are not offered even before their purge is due, so that their space returns at once.
+		// A deleted group's files go at once, since an offer would hold their space until the purge.
 		toErase := s.mayHoldDeleted(f.Gen, s.purge.due) || s.mayHoldDeleted(f.Gen, s.purge.deletedGroups)
 		if wanted && !toErase && s.offer(f) {
 			continue
