@@ -4,6 +4,7 @@ package bench
 
 import (
 	"fmt"
+	"testing"
 	"time"
 
 	"chronik/cmd/internal/e2e"
@@ -27,7 +28,8 @@ func lightWritesTurn() benchTurn {
 		drained := e2e.Metric(r.t, r.nodes[0], drainedMetric)
 		produced := produce(60)
 		drained = e2e.Metric(r.t, r.nodes[0], drainedMetric) - drained
-		if float64(drained) < float64(produced)/2 { // the figure would be too good
+		// The figure would be too good. A short run publishes none, and ends before the defragmentation delay.
+		if !testing.Short() && float64(drained) < float64(produced)/2 {
 			r.t.Fatalf("only %d of %d bytes were defragmented, since the disk was busy; repeat the run", drained, produced)
 		}
 		r.record(figureWritten, float64(bytesWritten(r.t, r.broker.pids[0])-before)/float64(produced))
