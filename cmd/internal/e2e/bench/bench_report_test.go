@@ -297,6 +297,7 @@ func shortSetup(setup, page string) string {
 }
 
 func TestShortSetup(t *testing.T) {
+	suite.Require(t, suite.Quick)
 	t.Parallel()
 	page := e2e.ReadText(t, e2e.ManualPage("internals/benchmarks.md"))
 	for used, want := range map[string]string{
