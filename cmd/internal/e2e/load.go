@@ -66,6 +66,12 @@ func CreateTopic(t testing.TB, addrs []string, topic string, partitions int32, r
 		}
 		return nil
 	})
+	AwaitLeaders(t, adm, topic, partitions)
+}
+
+// AwaitLeaders waits until every partition of a topic has a leader. A node prints ReadyLine before its elections end.
+func AwaitLeaders(t testing.TB, adm *kadm.Client, topic string, partitions int32) {
+	t.Helper()
 	Eventually(t, 20*time.Second, "leaders for "+topic, func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()

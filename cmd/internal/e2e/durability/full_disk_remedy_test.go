@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
@@ -78,6 +79,7 @@ func remedyFullDisk(t *testing.T, size string, restarts int, remedy kmsg.Request
 			n.Kill()
 			n.Restart(t)
 			cl = e2e.Client(t, addrs, kgo.MaxVersions(kversion.V3_0_0()))
+			e2e.AwaitLeaders(t, kadm.NewClient(cl), "full", 1) // or a refusal would not mean a full disk
 		}
 	}
 	check(1)

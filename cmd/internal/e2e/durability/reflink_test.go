@@ -126,6 +126,7 @@ func (r *reflinkRun) do(step string) {
 		r.shell(`f=$(mktemp fillerXXXX) || exit 0
 for s in 65536 4096 256 16 4; do while fallocate -o "$(stat -c %s "$f")" -l ${s}K "$f"; do :; done; done`)
 	case "produce":
+		e2e.AwaitLeaders(r.t, kadm.NewClient(r.client), "full", 1)
 		for err := error(nil); !errors.Is(err, kerr.KafkaStorageError); {
 			if err = r.produce(); err != nil && !errors.Is(err, kerr.KafkaStorageError) {
 				r.t.Fatalf("after %d records: %v", r.acknowledged, err)
