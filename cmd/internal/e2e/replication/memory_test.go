@@ -119,12 +119,19 @@ func TestStartWithLessMemory(t *testing.T) {
 // TestDataOnTmpfs: files that count against the memory limit fill the disk, and deleting them makes room.
 func TestDataOnTmpfs(t *testing.T) {
 	suite.Require(t, suite.Extended)
-	suite.Alone(t) // the files borrow less if the node's memory has peaked higher
-	t.Run("256 MiB", func(t *testing.T) { fillTmpfs(t, 256<<20, 40) })
-	t.Run("1 GiB", func(t *testing.T) { fillTmpfs(t, 1<<30, 724) }) // as much as release 0.5.0 took before it was killed
+	t.Run("256 MiB", func(t *testing.T) { fillTmpfs(t, 256<<20, func(int64) int64 { return 40e6 }) })
+	t.Run("1 GiB", func(t *testing.T) {
+		fillTmpfs(t, 1<<30, func(peak int64) int64 {
+			// The node keeps 1.5 times its peak, and at least 160 MiB. Garbage makes the peak vary from run to run.
+			const maxPeak = 160 << 20
+			keptExtra := max(min(peak, maxPeak)*3/2-160<<20, 0)
+			return 724e6 - keptExtra // 724 MB is what release 0.5.0 took before it was killed
+		})
+	})
 }
 
-func fillTmpfs(t *testing.T, memory int64, leastMB int) {
+// fillTmpfs expects room for least(peak) bytes of records, where peak is the node's highest memory use.
+func fillTmpfs(t *testing.T, memory int64, least func(peak int64) int64) {
 	n := e2e.StandaloneIn(t, filepath.Join(e2e.SmallDisk(t, "2g"), "data"))
 	if !limitMemory(t, n, memory) {
 		t.Skip("needs a cgroup")
@@ -136,13 +143,18 @@ func fillTmpfs(t *testing.T, memory int64, leastMB int) {
 	e2e.CreateTopic(t, addrs, "large", 1, 1, nil)
 	e2e.CreateTopic(t, addrs, "next", 1, 1, nil)
 	written := 0
-	for e2e.Put(t, cl, "large", 500_000) == nil {
-		written++
-	}
-	t.Logf("full after %d MB", written/2)
-	if written/2 < leastMB {
-		t.Errorf("the node must take at least %d MB", leastMB)
-	}
+	// The first refusal can come while the log still holds files that it is about to delete. Producers retry it.
+	e2e.Eventually(t, time.Minute, "the expected capacity", func() error {
+		for e2e.Put(t, cl, "large", 500_000) == nil {
+			written++
+		}
+		peak := e2e.Metric(t, n, "go_memstats_sys_bytes")
+		if want := least(peak); int64(written)*500_000 < want {
+			return fmt.Errorf("full after %d of %d MB, at a peak of %d MiB", written/2, want/1e6, peak>>20)
+		}
+		return nil
+	})
+	t.Logf("full after %d MB, at a peak of %d MiB", written/2, e2e.Metric(t, n, "go_memstats_sys_bytes")>>20)
 	n.WaitLine(t, "disk full", time.Minute)
 	n.Kill()
 	n.Restart(t)
