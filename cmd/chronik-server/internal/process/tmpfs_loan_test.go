@@ -1,6 +1,7 @@
 package process
 
 import (
+	"runtime"
 	"runtime/debug"
 	"testing"
 )
@@ -13,5 +14,21 @@ func TestLoanLowersTheSoftLimit(t *testing.T) {
 		if got := debug.SetMemoryLimit(-1) >> 20; got != step.limit {
 			t.Errorf("%+v: the soft limit is %d MiB", step, got)
 		}
+	}
+}
+
+func TestLoanKeepsOneAndAHalfTimesThePeak(t *testing.T) {
+	ballast := make([]byte, minProcess) // so that the peak decides, not minProcess
+	defer runtime.KeepAlive(ballast)
+	const process = 64 << 30
+	rest := func() int64 {
+		var stats runtime.MemStats
+		runtime.ReadMemStats(&stats)
+		return process - int64(stats.Sys)/2*3
+	}
+	most := rest()
+	got := (&tmpfsLoan{process: process, most: process}).Available()
+	if least := rest(); got < least || got > most {
+		t.Errorf("%d bytes are available, want %d to %d", got, least, most)
 	}
 }

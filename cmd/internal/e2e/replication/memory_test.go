@@ -123,7 +123,7 @@ func TestDataOnTmpfs(t *testing.T) {
 	t.Run("1 GiB", func(t *testing.T) {
 		fillTmpfs(t, 1<<30, func(peak int64) int64 {
 			// The node keeps 1.5 times its peak, and at least 160 MiB. Garbage makes the peak vary from run to run.
-			const maxPeak = 160 << 20
+			const maxPeak = 160 << 20 // a higher one is a regression, and earns no allowance
 			keptExtra := max(min(peak, maxPeak)*3/2-160<<20, 0)
 			return 724e6 - keptExtra // 724 MB is what release 0.5.0 took before it was killed
 		})
