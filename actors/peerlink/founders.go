@@ -11,7 +11,8 @@ import (
 // Without a secret, a member that dials a blank founder may belong to another cluster, which remembers the address from
 // a node of its own. That cluster would admit the founder as a replaced disk. So the founder accepts the connection only
 // if both have the same list of founders. Lists may also differ within a cluster, as between networks: the founder then
-// dials the address in its own list, and joins the cluster that it finds there.
+// dials the address in its own list, and joins the cluster that it finds there. A dedicated controller checks only the
+// nodes in its list.
 
 // otherFounders returns why a blank node with the hello me doubts that the member h belongs to its cluster, or "".
 func otherFounders(me, h *Hello) string {
@@ -24,7 +25,8 @@ func otherFounders(me, h *Hello) string {
 
 // sameFounders reports whether two lists of founders agree. A list omits its own node, so only third nodes can be compared.
 func sameFounders(me, h *Hello) bool {
-	// A controller's list omits the brokers, so it cannot dial one back. It accepts them: they may hold the only metadata.
+	// A controller's list omits the brokers, so it cannot dial one back. They may hold the only metadata, so it accepts
+	// any unlisted node.
 	if me.Row.ControllerOnly && me.AddrOf(h.Node) == "" {
 		return true
 	}

@@ -70,7 +70,8 @@ func slotsOf(columns []iceberg.Field, typeID int) (slots []slot) {
 }
 
 // assign returns the columns that each member of o fills, oldest first, and the columns that no member fills. A column
-// is matched to a member by the column's newest key, then by name, and last by the member's aliases.
+// is matched to a member by the column's newest key, then by name, and last by the member's aliases. An alias comes
+// before the name if it matches a key of the column and its member has no column yet.
 func assign(slots []slot, o *schema.Outline, schemaID int32) (filled [][]slot, rest []slot) {
 	members := membersOf(o)
 	byKey := map[string]int{}

@@ -301,10 +301,10 @@ func TestShortSetup(t *testing.T) {
 	t.Parallel()
 	page := e2e.ReadText(t, e2e.ManualPage("internals/benchmarks.md"))
 	for used, want := range map[string]string{
-		"2 CPUs (Intel(R) Xeon(R) Processor @ 2.00GHz), linux, ext4 without a journal": "",
-		"2 CPUs (AMD EPYC), linux, ext4 without a journal":                             " on AMD EPYC",
-		"8 CPUs (AMD EPYC), linux, ext4 without a journal":                             " on 8 CPUs (AMD EPYC), linux, ext4 without a journal",
-		"2 CPUs (AMD EPYC), linux, xfs":                                                " on 2 CPUs (AMD EPYC), linux, xfs",
+		"2 CPUs (AMD EPYC), linux, ext4 without a journal":   "",
+		"2 CPUs (Intel Xeon), linux, ext4 without a journal": " on Intel Xeon",
+		"8 CPUs (AMD EPYC), linux, ext4 without a journal":   " on 8 CPUs (AMD EPYC), linux, ext4 without a journal",
+		"2 CPUs (AMD EPYC), linux, xfs":                      " on 2 CPUs (AMD EPYC), linux, xfs",
 	} {
 		if got := shortSetup("Chronik 1.0.0 on "+used, page); got != "Chronik 1.0.0"+want {
 			t.Errorf("%s: got %q, want the version and %q", used, got, want)
