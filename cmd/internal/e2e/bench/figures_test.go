@@ -82,7 +82,7 @@ var figureRows = []figureRow{
 	{"1 node, 10,000 partitions: time to create them", "60 s", []string{"created"}, atMost("%.1f s", 60)},
 	{"1 node, 10,000 partitions: restart after kill -9", "5 s", []string{"restarted"}, atMost("%.1f s", 5)},
 	{"1 node, 10,000 partitions: idle CPU, as a share of one core", "1 %", []string{"idle CPU"}, atMost("%.2f %%", 1)},
-	// Idle resident memory is 107 to 112 MB, on one node or three. About 30 MB of it are the executable's reclaimable pages.
+	// About 30 MB of idle resident memory are the executable's reclaimable pages.
 	{"1 node, 10,000 partitions: idle resident memory", "128 MB", []string{"idle memory"}, atMost("%.0f MB", 128)},
 	{"3 nodes, 10,000 replicas each: idle CPU per node, as a share of one core", "1 %", []string{"crowded CPU"}, atMost("%.2f %%", 1)},
 	{"3 nodes, 10,000 replicas each: idle resident memory per node", "128 MB", []string{"crowded memory"}, atMost("%.0f MB", 128)},
